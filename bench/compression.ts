@@ -22,6 +22,7 @@ import { CACHE_SERVER, withServers, withSettings } from './programs';
 import { CLIENTS } from './redis-benchmark';
 import { circumstances, figure, geometricMean, judge, type Options, type Report, type Target } from './table';
 import { takeTurns } from './turns';
+import { VALUE_KINDS } from './value-kinds';
 
 type Command = readonly CommandArgument[];
 type Row = readonly [name: string, result: number | null, target?: Target];
@@ -32,11 +33,7 @@ const MEMORY_TARGET = { must: 0.5, aim: 0.33 };
 const random = new Random(1);
 
 export async function benchCompression(options: Options): Promise<Report> {
-  const values = readValues()
-    .map((line) => ({ value: Buffer.from(line), rank: random.fraction() }))
-    .sort((a, b) => a.rank - b.rank)
-    .map(({ value }) => value)
-    .filter(({ length }) => length >= 100 && length <= 4096);
+  const values = shuffledValues();
   const valkey = newestPeers()[1];
   const rows = [
     ...(await measureMemory('strings', valkey, setAll(values))),
@@ -65,6 +62,76 @@ export async function benchCompression(options: Options): Promise<Report> {
       ...(target ? judge(result, target) : ['', '', '']),
     ]),
   };
+}
+
+/** Compares the compression with that of the last release, for many kinds of value. */
+export async function benchCodec(options: Options): Promise<Report> {
+  const release = process.env['SLOTCACHE_LAST_RELEASE'];
+  if (release === undefined)
+    throw new BenchError('SLOTCACHE_LAST_RELEASE must name a built checkout of the last release');
+  const programs = [ON, { ...ON, name: 'the last release', script: join(release, 'dist/bin/cache-server.js') }];
+  const bytes = (options.quick ? 12 : 48) * MIB;
+  const rows = await withAll(programs, async (servers) => {
+    const documents = shuffledValues();
+    await measureKind(servers, documents.slice(0, 5000));
+    const all = [['public documents', ...(await measureKind(servers, documents))]];
+    for (const [name, make] of Object.entries(VALUE_KINDS)) {
+      const values: Buffer[] = [];
+      for (let made = 0; made < bytes; made += values.at(-1)!.length) values.push(Buffer.from(make()));
+      all.push([name, ...(await measureKind(servers, values))]);
+    }
+    return all as [name: string, ...ratios: number[]][];
+  });
+  const means = [1, 2, 3, 4].map((column) => geometricMean(rows.map((row) => row[column] as number)));
+  return {
+    name: 'codec',
+    title: 'value-compression ÷ that of the last release',
+    method: [
+      `The public documents are those of the bench "compression". Each other kind has ${bytes / MIB} MiB of generated values. Memory is the growth of used_memory, with keys and dictionaries.`,
+      'CPU is that of all threads. One client sends pipelines of 16, and reads each key in turn. The CPU of SET includes the training.',
+      ...(await circumstances(programs, options)),
+    ],
+    columns: ['values', 'memory ÷ their bytes', 'memory', 'CPU of a cold GET', 'CPU of SET'],
+    rows: [...rows, ['geometric mean', ...means] as const].map(([name, ...ratios]) => [
+      name,
+      ...ratios.map((ratio) => figure(ratio, 2)),
+    ]),
+  };
+}
+
+async function measureKind(servers: ServerProcess[], values: readonly Buffer[]): Promise<number[]> {
+  const clients = await Promise.all(servers.map((server) => open(server)));
+  const usedBytes = () =>
+    Promise.all(servers.map(async (server) => (await infoField(server, 'used_memory', 'memory'))!));
+  const growth = (before: number[], after: number[]): number => (after[0] - before[0]) / (after[1] - before[1]);
+  const cpuRatioOf = async (commands: readonly Command[]): Promise<number> => {
+    const before = servers.map((server) => server.cpuMicros());
+    const step = 16 * Math.ceil(commands.length / 320);
+    for (let at = 0; at < commands.length; at += step)
+      for (const client of clients) await send(client, commands.slice(at, at + step), 16);
+    for (const server of servers)
+      while (await infoField(server, 'slotcache_compression_running', 'memory')) await sleep(100);
+    return growth(
+      before,
+      servers.map((server) => server.cpuMicros()),
+    );
+  };
+  const empty = await usedBytes();
+  const writing = await cpuRatioOf(setAll(values));
+  const full = await usedBytes();
+  const reads = values.map((_, i) => ['GET', `k${i}`]);
+  await cpuRatioOf(reads);
+  const reading = await cpuRatioOf([...reads, ...reads]);
+  for (const client of clients) await client.command('FLUSHALL', 'SYNC').finally(() => client.close());
+  return [(full[0] - empty[0]) / sum(values, ({ length }) => length), growth(empty, full), reading, writing];
+}
+
+function shuffledValues(): Buffer[] {
+  return readValues()
+    .map((line) => ({ value: Buffer.from(line), rank: random.fraction() }))
+    .sort((a, b) => a.rank - b.rank)
+    .map(({ value }) => value)
+    .filter(({ length }) => length >= 100 && length <= 4096);
 }
 
 const setAll = (values: readonly Buffer[]): Command[] => values.map((value, i) => ['SET', `k${i}`, value]);

@@ -1,144 +1,167 @@
 /**
- * The codec of compressed values: LZ77 over a dictionary, without entropy coding, so that reading a value only copies.
+ * The codec of compressed values: learned phrases (vocabulary.ts) and LZ77 matches, written with a prefix code.
  *
- * A value is a series of sequences. The last one ends after its literals.
+ * A value is a stream of bits. It begins with the number of its code, and the symbols follow. Most symbols are phrases, and
+ * reading one takes a look into a table and a copy. A *match* repeats text that is too rare to be a phrase:
  *
- *   token      3 bits for the number of literals, and 5 for the length of the match less MATCH_MIN
- *   literals   if their field is full, bytes that add to it come first, up to one below 255
- *   source     2 bytes: a position in the dictionary, or from DICTIONARY_BYTES_MAX on a distance within the value
- *   length     further bytes, if the field of the match is full
+ *   symbol   whether the text is in the value itself or in the samples of the dictionary, and how many bits its length has
+ *   length   those bits
+ *   source   the position of the text, in as many bits as the last possible position needs
+ *
+ * The stream runs from the last byte to the first. The decoder reads four bytes at a time, and so it ends in the header of
+ * the value, and never beyond a segment of the arena.
  *
  * The format never leaves the process, so any version may change it, and the decoder trusts its input.
  */
 import { Bytes, copyBytes, widen, wordsOf } from '../../base';
-import { DICTIONARY_BYTES_MAX, longHash, shortHash, SPARE_BYTES, type Dictionary } from './dictionary';
+import { hashOfEight, SAMPLE_BITS, type Dictionary } from './dictionary';
+import { ESCAPE, SYMBOL_BITS } from './prefix-code';
+import { matchLength, OWN_MATCHES, SAMPLE_MATCHES, SPARE_BYTES } from './vocabulary';
 
 /** A longer value would take more than about a millisecond. */
 export const VALUE_BYTES_MAX = 32 * 1024;
-const DISTANCE_MAX = 0xffff - DICTIONARY_BYTES_MAX;
-const MATCH_MIN = 4;
-const LITERALS_FIELD = 7;
-const MATCH_FIELD = 31;
-/** Twice as many tries in the dictionary gain 3 % of the size, for 15 % of the time (measured). */
-const TRIES = 4;
-/** The search takes longer strides after each 32 bytes without a match, so that random bytes pass quickly. */
-const STRIDE_SHIFT = 5;
+const CODE_NUMBER_BITS = 3;
+const MATCH_MIN = 8;
+/** The choice of a match assumes these costs. With the true ones, a symbol that is rare so far could never become frequent. */
+const MATCH_SYMBOL_BITS = 8;
+const PHRASE_BITS_MAX = 11;
 const RECENT_SHIFT = 20;
 
 const input = widen(new Uint8Array(VALUE_BYTES_MAX + SPARE_BYTES));
 const inputWords = wordsOf(input)!;
-/** A sequence is at most an eighth longer than its text. */
-const output = widen(new Uint8Array(VALUE_BYTES_MAX * 1.125 + SPARE_BYTES));
+const phrases = new Uint16Array(VALUE_BYTES_MAX);
+/** What is to be written, up to 24 bits each: the bits << 5 | their number. A match has three fields, for at least as many phrases. */
+const fields = new Int32Array(1 + VALUE_BYTES_MAX);
+/** At worst, each byte is an escaped symbol. */
+const OUTPUT_BYTES = (VALUE_BYTES_MAX * 2 * SYMBOL_BITS) / 8 + SPARE_BYTES;
+const output = widen(new Uint8Array(OUTPUT_BYTES));
 const outputWords = wordsOf(output)!;
-/** The last position of four bytes in the value. An entry of an earlier value is harmless, because matches are compared. */
+/** The last position of eight bytes in the value. An entry of an earlier value is harmless, because matches are compared. */
 const recent = new Uint16Array(2 ** (32 - RECENT_SHIFT));
 const result = new Bytes();
 
-/** The result may be longer than the value. It is valid until the next call. */
+/** Also trains the vocabulary. The result may be longer than the value, and is valid until the next call. */
 export function compress(value: Bytes, dictionary: Dictionary): Bytes {
-  const { length: dictionaryEnd, links, longHeads, shift, shortHeads, words } = dictionary;
+  const { heads, length: samplesEnd, shift, vocabulary, words } = dictionary;
+  const { counts, encoding } = vocabulary;
   const end = copyBytes(value.buffer, value.start, value.end, input, 0);
-  let literals = 0;
-  let out = 0;
-  for (let at = 0; at + MATCH_MIN <= end;) {
+  const count = vocabulary.split(inputWords, end, phrases);
+  let fieldCount = 0;
+  fields[fieldCount++] = ((vocabulary.decodings.length - 1) << 5) | CODE_NUMBER_BITS;
+  for (let i = 0, at = 0; i < count;) {
     const word = inputWords.getInt32(at, true);
-    const hash = shortHash(word);
-    let from = 0;
-    let length = 0;
-    let other = longHeads[longHash(word, inputWords.getInt32(at + 4, true)) >>> shift];
-    for (let tries = TRIES; other !== 0 && tries > 0; tries--, other = links[other]) {
-      if (other + length >= dictionaryEnd || words.getUint8(other + length) !== input[at + length]) continue;
-      const found = matchLength(words, other, at, Math.min(end - at, dictionaryEnd - other));
-      if (found <= length) continue;
-      length = found;
-      from = other;
-    }
-    if (length < MATCH_MIN) {
-      from = shortHeads[hash >>> shift];
-      length = matchLength(words, from, at, Math.min(end - at, dictionaryEnd - from));
-    }
+    const hash = hashOfEight(word, inputWords.getInt32(at + 4, true));
+    const sample = heads[hash >>> shift];
     const own = recent[hash >>> RECENT_SHIFT];
     recent[hash >>> RECENT_SHIFT] = at;
-    const ownLength = own < at && at - own <= DISTANCE_MAX ? matchLength(inputWords, own, at, end - at) : 0;
-    const isOwn = ownLength > length;
-    if (isOwn) {
-      from = own;
-      length = ownLength;
+    let ownLength = 0;
+    let longest = 0;
+    if (words.getInt32(sample, true) === word)
+      longest = matchLength(words, sample, inputWords, at, Math.min(end - at, samplesEnd - sample));
+    if (inputWords.getInt32(own, true) === word && own < at) {
+      ownLength = matchLength(inputWords, own, inputWords, at, end - at);
+      longest = Math.max(longest, ownLength);
     }
-    if (length < MATCH_MIN) {
-      at += 1 + ((at - literals) >> STRIDE_SHIFT);
-      continue;
+    if (longest >= MATCH_MIN) {
+      // A match replaces whole phrases, and only if those take more bits.
+      let length = 0;
+      let phraseBits = 0;
+      let next = i;
+      for (; next < count && length + vocabulary.lengthOf(phrases[next]) <= longest; next++) {
+        length += vocabulary.lengthOf(phrases[next]);
+        phraseBits += Math.min(PHRASE_BITS_MAX, encoding[phrases[next]] & 31);
+      }
+      const isOwn = ownLength >= length;
+      const lengthBits = 31 - Math.clz32(length);
+      const sourceBits = isOwn ? 32 - Math.clz32(at) : SAMPLE_BITS;
+      if (phraseBits > MATCH_SYMBOL_BITS + lengthBits + sourceBits) {
+        const symbol = (isOwn ? OWN_MATCHES : SAMPLE_MATCHES) + lengthBits;
+        counts[symbol]++;
+        fields[fieldCount++] = encoding[symbol];
+        fields[fieldCount++] = ((length - (1 << lengthBits)) << 5) | lengthBits;
+        fields[fieldCount++] = ((isOwn ? own : sample) << 5) | sourceBits;
+        at += length;
+        i = next;
+        continue;
+      }
     }
-    const source = isOwn ? inputWords : words;
-    for (; at > literals && from > 0 && input[at - 1] === source.getUint8(from - 1); at--, from--) length++;
-    out = writeLiterals(out, literals, at - literals, length - MATCH_MIN);
-    outputWords.setUint16(out, isOwn ? DICTIONARY_BYTES_MAX + at - from : from, true);
-    out = writeRest(out + 2, length - MATCH_MIN - MATCH_FIELD);
-    at += length;
-    literals = at;
+    counts[phrases[i]]++;
+    fields[fieldCount++] = encoding[phrases[i]];
+    at += vocabulary.lengthOf(phrases[i++]);
   }
-  return result.set(output, 0, writeLiterals(out, literals, end - literals, 0));
+  const bytes = pack(fieldCount);
+  vocabulary.learn(phrases, count, bytes);
+  return result.set(output, OUTPUT_BYTES - bytes, OUTPUT_BYTES);
 }
 
-/** Writes the value to the start of `target`, which must have SPARE_BYTES more. Returns its length. */
+/**
+ * Writes the `length` bytes of a value to the start of `target`, which must have SPARE_BYTES more. The compressed value
+ * ends at `end`, and at least three bytes must precede it.
+ */
 export function decompress(
-  source: Uint8Array,
-  at: number,
+  source: DataView,
   end: number,
-  { words }: Dictionary,
+  dictionary: Dictionary,
   target: DataView,
-): number {
-  for (let out = 0; ;) {
-    const token = source[at++];
-    let count = token >> 5;
-    if (count === LITERALS_FIELD) {
-      do count += source[at];
-      while (source[at++] === 255);
+  length: number,
+): void {
+  const { decodings, starts, words } = dictionary.vocabulary;
+  const decoding = decodings[read(source, end, 0, CODE_NUMBER_BITS)];
+  for (let at = CODE_NUMBER_BITS, out = 0; out < length;) {
+    const entry = decoding[read(source, end, at, SYMBOL_BITS)];
+    let symbol = entry >> 4;
+    at += entry & 15;
+    if (symbol === ESCAPE) {
+      symbol = read(source, end, at, SYMBOL_BITS);
+      at += SYMBOL_BITS;
     }
-    for (; count > 0; count--) target.setUint8(out++, source[at++]);
-    if (at >= end) return out;
-    const from = source[at] | (source[at + 1] << 8);
-    const distance = from - DICTIONARY_BYTES_MAX;
-    at += 2;
-    count = (token & MATCH_FIELD) + MATCH_MIN;
-    if (count === MATCH_FIELD + MATCH_MIN) {
-      do count += source[at];
-      while (source[at++] === 255);
+    let from = starts[symbol];
+    let count = starts[symbol + 1] - from;
+    if (count > 0) {
+      copyWord(words, from, target, out);
+      if (count > 8) copyWords(words, from + 8, target, out + 8, count - 8);
+    } else {
+      const lengthBits = symbol & 15;
+      const sourceBits = symbol < SAMPLE_MATCHES ? 32 - Math.clz32(out) : SAMPLE_BITS;
+      count = (1 << lengthBits) + read(source, end, at, lengthBits);
+      from = read(source, end, at + lengthBits, sourceBits);
+      at += lengthBits + sourceBits;
+      if (symbol >= SAMPLE_MATCHES) copyWords(dictionary.words, from, target, out, count);
+      else if (out - from >= 8) copyWords(target, from, target, out, count);
+      else for (let i = 0; i < count; i++) target.setUint8(out + i, target.getUint8(from + i));
     }
-    if (distance < 0) copyWords(words, from, target, out, count);
-    else if (distance >= 8) copyWords(target, out - distance, target, out, count);
-    else for (let i = out; i < out + count; i++) target.setUint8(i, target.getUint8(i - distance));
     out += count;
   }
 }
 
-function matchLength(source: DataView, from: number, at: number, lengthMax: number): number {
-  for (let length = 0; length < lengthMax; length += 4) {
-    const difference = source.getInt32(from + length, true) ^ inputWords.getInt32(at + length, true);
-    if (difference !== 0) return Math.min(lengthMax, length + ((31 - Math.clz32(difference & -difference)) >> 3));
+/** Writes the first `count` fields to the end of `output`. Returns the number of bytes. */
+function pack(count: number): number {
+  let at = 0;
+  let lastByte = 0;
+  for (let i = 0; i < count; i++) {
+    const bits = lastByte | ((fields[i] >>> 5) << (at & 7));
+    const length = fields[i] & 31;
+    outputWords.setInt32(OUTPUT_BYTES - 4 - (at >> 3), bits);
+    lastByte = bits >>> (((at & 7) + length) & 24);
+    at += length;
   }
-  return lengthMax;
+  return (at + 7) >> 3;
 }
 
-function writeLiterals(out: number, from: number, count: number, match: number): number {
-  output[out] = (Math.min(count, LITERALS_FIELD) << 5) | Math.min(match, MATCH_FIELD);
-  out = writeRest(out + 1, count - LITERALS_FIELD);
-  copyWords(inputWords, from, outputWords, out, count);
-  return out + count;
-}
-
-/** Writes what a field of the token had no room for. `rest` is negative if the field is not full. */
-function writeRest(out: number, rest: number): number {
-  for (; rest >= 0; rest -= 255) output[out++] = Math.min(rest, 255);
-  return out;
-}
+const read = (source: DataView, end: number, at: number, count: number): number =>
+  (source.getInt32(end - 4 - (at >> 3)) >> (at & 7)) & ((1 << count) - 1);
 
 /** Copies up to 15 bytes too many. */
 function copyWords(source: DataView, from: number, target: DataView, to: number, count: number): void {
   for (const end = to + count; to < end; from += 16, to += 16) {
-    target.setInt32(to, source.getInt32(from, true), true);
-    target.setInt32(to + 4, source.getInt32(from + 4, true), true);
-    target.setInt32(to + 8, source.getInt32(from + 8, true), true);
-    target.setInt32(to + 12, source.getInt32(from + 12, true), true);
+    copyWord(source, from, target, to);
+    copyWord(source, from + 8, target, to + 8);
   }
+}
+
+/** Copies eight bytes as a double, which keeps all its bits unless it is a NaN. */
+function copyWord(source: DataView, from: number, target: DataView, to: number): void {
+  const word = source.getFloat64(from, true);
+  if (Number.isNaN(word)) for (let i = 0; i < 8; i++) target.setUint8(to + i, source.getUint8(from + i));
+  else target.setFloat64(to, word, true);
 }

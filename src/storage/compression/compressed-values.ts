@@ -1,7 +1,7 @@
 /**
  * CompressedValues: reads and counts the compressed values of a keyspace, and owns their dictionaries.
  *
- *   2 B the number of the dictionary (0 for none) | 2 B the plain length | the sequences of codec.ts
+ *   2 B the number of the dictionary (0 for none) | 2 B the plain length | the bits of codec.ts
  *
  * A value is decompressed into one of a few buffers, and stays there while it is among the last ones read. So a command that
  * asks for it several times pays once, and one that compares two values has both.
@@ -11,7 +11,8 @@
 import { copyBytes, widen, wordsOf, type Bytes } from '../../base';
 import type { Address } from '../memory/arena';
 import { decompress, VALUE_BYTES_MAX } from './codec';
-import { Dictionary, SPARE_BYTES } from './dictionary';
+import { Dictionary } from './dictionary';
+import { SPARE_BYTES } from './vocabulary';
 
 export const HEADER_BYTES = 4;
 const DICTIONARIES_MAX = 4096;
@@ -67,9 +68,9 @@ export class CompressedValues {
     return buffer[start + 2] | (buffer[start + 3] << 8);
   }
 
-  write(stored: Bytes, { id }: Dictionary, plainLength: number, sequences: Bytes): void {
+  write(stored: Bytes, { id }: Dictionary, plainLength: number, bits: Bytes): void {
     wordsOf(stored.buffer)!.setInt32(stored.start, id | (plainLength << 16), true);
-    copyBytes(sequences.buffer, sequences.start, sequences.end, stored.buffer, stored.start + HEADER_BYTES);
+    copyBytes(bits.buffer, bits.start, bits.end, stored.buffer, stored.start + HEADER_BYTES);
     this.countValue(stored, 1);
   }
 
@@ -88,13 +89,8 @@ export class CompressedValues {
       const startMs = isTimed ? this.clockMs() : 0;
       const dictionary = this.dictionaryOf(stored);
       buffer.record = record;
-      buffer.length = decompress(
-        stored.buffer,
-        stored.start + HEADER_BYTES,
-        stored.end,
-        dictionary,
-        wordsOf(buffer.bytes)!,
-      );
+      buffer.length = this.plainLength(stored);
+      decompress(wordsOf(stored.buffer)!, stored.end, dictionary, wordsOf(buffer.bytes)!, buffer.length);
       if (isTimed) this.decompressionMs += TIMED_EVERY * (this.clockMs() - startMs);
     }
     return stored.set(buffer.bytes, 0, buffer.length);

@@ -21,7 +21,7 @@ const STORED_SHARE_MAX = 0.85;
 const HYPERLOGLOG = 0x4c4c5948;
 
 export class Converter {
-  /** The memory of all dictionaries. It falls only in `tidy`. */
+  /** The memory of all dictionaries. What was freed is subtracted in `tidy`. */
   memoryBytes = 0;
   /** Whether a dictionary was founded since the caller has cleared this. */
   hasFounded = false;
@@ -48,22 +48,22 @@ export class Converter {
     const value = records.value(record, this.value);
     if (readInt32(value.buffer, value.start) === HYPERLOGLOG) return;
     const learner = this.learnerOf(database.keys);
-    const dictionary = learner.choose(value);
-    const sequences = compress(value, dictionary);
-    const length = HEADER_BYTES + sequences.length;
+    const dictionary = learner.choose(value) ?? (this.takesAll ? records.compressed.empty : null);
+    const bits = dictionary === null ? value : compress(value, dictionary);
+    const length = HEADER_BYTES + bits.length;
     learner.judge(value, length);
     this.hasFounded ||= learner.hasFounded;
     this.memoryBytes += learner.grownBytes;
     learner.hasFounded = false;
     learner.grownBytes = 0;
-    if (length > value.length * STORED_SHARE_MAX && !this.takesAll) {
-      database.keys.failedCompressions++;
+    if (dictionary === null || (length > value.length * STORED_SHARE_MAX && !this.takesAll)) {
+      if (dictionary === null || !learner.mayImprove) database.keys.failedCompressions++;
       if (records.isCompressed(record)) this.expand(database, slot, hash, record);
       else records.setForm(record, FORM_PLAIN);
       return;
     }
     const made = this.createLike(record, length);
-    records.compressed.write(records.stored(made, this.stored), dictionary, value.length, sequences);
+    records.compressed.write(records.stored(made, this.stored), dictionary, value.length, bits);
     records.setForm(made, FORM_COMPRESSED);
     database.keys.failedCompressions = 0;
     database.substitute(slot, hash, record, made);

@@ -3,21 +3,22 @@
  *
  * A kind is recognised by its content, so the names of keys do not matter: a value gets the dictionary that has most of a few
  * probes of its bytes. A value that resembles none is a *stranger*, and its beginning is remembered. A stranger that
- * resembles earlier ones founds a dictionary. Random bytes never do.
+ * resembles earlier ones founds a dictionary. The others, such as base64, share a *general* one, which has only a
+ * vocabulary. Random bytes get none.
  *
- * There is no training. A dictionary takes in values that it has served badly, and grows with the square root of the data
- * that it holds. If its results become worse, the data have changed: it is closed, and the next values found another.
+ * A dictionary takes the values that it has served badly as samples, which grow with the square root of the data that it
+ * holds. If its vocabulary is outdated, the data have changed: it is closed, and the next values found another.
  */
 import { wordsOf, type Bytes } from '../../base';
 import type { CompressedValues } from './compressed-values';
-import { Dictionary, DICTIONARY_BYTES_MAX } from './dictionary';
+import { Dictionary, SAMPLE_BYTES_MAX } from './dictionary';
+import { Vocabulary } from './vocabulary';
 
 const PROBES = 16;
-/** With so many probes found, a value belongs to a dictionary: for certain, probably, and enough to gain by it. */
+/** With so many probes found, a value belongs to a dictionary: for certain, and probably. */
 const CERTAIN_SCORE = 12;
 const KNOWN_SCORE = 6;
-const USEFUL_SCORE = 1;
-/** A founder must resemble the strangers by so many more probes than any dictionary. */
+/** A founder must resemble the strangers by so many more probes than any dictionary. A further one needs twice that. */
 const FOUNDING_LEAD = 4;
 /** So many bytes of strangers must pass before a dictionary is founded, and as many more for each one that is open. */
 const FOUNDING_BYTES = 4096;
@@ -25,22 +26,23 @@ const KINDS_MAX = 64;
 /** A dictionary is closed if it has not been chosen for so many bytes of values. */
 const IDLE_BYTES = 64 * 1024 * 1024;
 const LEARNED_BYTES_MAX = 4096;
-/** The square of a dictionary's length is at most this multiple of what it holds. So it is full at 12 MiB. */
-const GROWTH = 256;
-/** A dictionary is closed if so many windows in a row are worse by this factor than its best one. */
-const WINDOW_BYTES = 512 * 1024;
-const WORSE_WINDOWS_MAX = 3;
-const WORSE_FACTOR = 1.25;
+/** The square of a dictionary's length is at most this multiple of what it holds. So it is full at 1 MiB. */
+const GROWTH = 1024;
+/** A vocabulary takes about 150 KiB, so a kind gets one only when its values have taken nearly as much. */
+const VOCABULARY_AFTER_BYTES = 128 * 1024;
+/** The probes of random bytes have about 100 different ones, and those of base64 at most 65. */
+const NOISE_VARIETY = 72;
 
 /** Two words for each probe of the current value. */
 const probes = new Int32Array(2 * PROBES);
+const probeBytes = new Uint8Array(probes.buffer);
+const isInProbes = new Uint8Array(256);
 
 class Kind {
-  /** The sums of the current window. */
   plainBytes = 0;
   storedBytes = 0;
-  bestRatio = 1;
-  worseWindows = 0;
+  /** The memory of the dictionary when it was last added to `grownBytes`. */
+  countedBytes = 0;
   chosenAt = 0;
 
   constructor(readonly dictionary: Dictionary) {}
@@ -54,6 +56,9 @@ export class Learner {
   /** A kind that is chosen moves forward, so that frequent ones are probed first. */
   private kinds: Kind[] = [];
   private chosen: Kind | null = null;
+  private general: Kind | null = null;
+  /** The values that have got no dictionary since the last one was founded. */
+  private homelessBytes = 0;
   private strangers = new Dictionary();
   private strangeBytes = 0;
   private hasMetStranger = false;
@@ -66,8 +71,13 @@ export class Learner {
     return this.strangers.memoryBytes;
   }
 
-  /** The value must have at least eight bytes. */
-  choose(value: Bytes): Dictionary {
+  /** Whether values like the last one may shrink after more training, even if that one has not. */
+  get mayImprove(): boolean {
+    return this.chosen?.dictionary.vocabulary.isTrained !== true;
+  }
+
+  /** The value must have at least eight bytes. Returns null if it looks like random bytes. */
+  choose(value: Bytes): Dictionary | null {
     const { kinds } = this;
     takeProbes(value);
     this.seenBytes += value.length;
@@ -79,12 +89,14 @@ export class Learner {
       best = i;
       bestScore = score;
     }
-    this.chosen = bestScore >= USEFUL_SCORE ? kinds[best] : null;
+    this.chosen = bestScore > 0 ? kinds[best] : null;
     if (best > 0) {
       kinds[best] = kinds[best - 1];
       kinds[best - 1] = this.chosen!;
     }
     if (bestScore < KNOWN_SCORE) this.meetStranger(value, bestScore);
+    if (this.chosen === null && varietyOfProbes() > NOISE_VARIETY) return null;
+    this.chosen ??= this.generalFor(value);
     if (this.chosen === null) return this.values.empty;
     this.chosen.chosenAt = this.seenBytes;
     return this.chosen.dictionary;
@@ -96,18 +108,28 @@ export class Learner {
     if (kind === null) return;
     const { dictionary } = kind;
     const isBad = storedBytes * kind.plainBytes >= value.length * kind.storedBytes;
-    if (isBad && !dictionary.isFull && dictionary.length ** 2 < GROWTH * dictionary.heldBytes)
-      this.teach(dictionary, value);
+    const mayGrow =
+      kind !== this.general && !dictionary.isFull && dictionary.length ** 2 < GROWTH * dictionary.heldBytes;
+    if (isBad && mayGrow) dictionary.learn(value, LEARNED_BYTES_MAX);
     kind.plainBytes += value.length;
     kind.storedBytes += storedBytes;
-    if (kind.plainBytes >= WINDOW_BYTES) this.endWindow(kind);
+    if (kind.storedBytes >= VOCABULARY_AFTER_BYTES && dictionary.vocabulary === Vocabulary.BYTES)
+      dictionary.vocabulary = new Vocabulary();
+    this.grownBytes += dictionary.memoryBytes - kind.countedBytes;
+    kind.countedBytes = dictionary.memoryBytes;
+    if (dictionary.vocabulary.isOutdated) this.close((each) => each === kind);
   }
 
   closeUnused(): void {
     // A few strangers stay, so that values that arrive slowly found a dictionary too.
     if (!this.hasMetStranger && this.strangers.length > 3 * LEARNED_BYTES_MAX) this.strangers = new Dictionary();
     this.hasMetStranger = false;
-    this.close(({ chosenAt, dictionary }) => dictionary.heldBytes === 0 || this.seenBytes - chosenAt > IDLE_BYTES);
+    this.close((kind) => {
+      const { heldBytes, vocabulary } = kind.dictionary;
+      // The general dictionary can hold nothing before its first code.
+      const isEmpty = heldBytes === 0 && (kind !== this.general || vocabulary.isTrained);
+      return isEmpty || this.seenBytes - kind.chosenAt > IDLE_BYTES;
+    });
   }
 
   closeAll(): void {
@@ -117,41 +139,46 @@ export class Learner {
   private close(isOver: (kind: Kind) => boolean): void {
     for (const kind of this.kinds) if (isOver(kind)) kind.dictionary.close();
     this.kinds = this.kinds.filter(({ dictionary }) => !dictionary.isClosed);
+    if (this.general?.dictionary.isClosed === true) this.general = null;
+  }
+
+  private generalFor(value: Bytes): Kind | null {
+    if (this.general !== null) return this.general;
+    this.homelessBytes += value.length;
+    if (this.homelessBytes >= VOCABULARY_AFTER_BYTES) this.general = this.found();
+    if (this.general !== null) this.general.dictionary.vocabulary = new Vocabulary();
+    return this.general;
+  }
+
+  /** Returns null if the node has too many dictionaries. */
+  private found(): Kind | null {
+    const dictionary = this.values.addDictionary();
+    if (dictionary === null) return null;
+    const kind = new Kind(dictionary);
+    this.kinds.push(kind);
+    this.strangeBytes = this.homelessBytes = 0;
+    this.hasFounded = true;
+    return kind;
   }
 
   private meetStranger(value: Bytes, knownScore: number): void {
     const { kinds, strangers } = this;
     this.hasMetStranger = true;
     this.strangeBytes += value.length;
-    if (this.strangeBytes < FOUNDING_BYTES * (kinds.length + 1) || kinds.length === KINDS_MAX) return;
-    const isFounder = scoreOf(strangers, 0) >= knownScore + FOUNDING_LEAD;
-    const dictionary = isFounder ? this.values.addDictionary() : null;
-    if (dictionary !== null) {
-      this.teach(dictionary, value);
-      this.chosen = new Kind(dictionary);
-      kinds.push(this.chosen);
-      this.strangeBytes = 0;
-      this.hasFounded = true;
+    if (this.strangeBytes < FOUNDING_BYTES * (kinds.length + 1) || kinds.length >= KINDS_MAX) return;
+    const isFounder = scoreOf(strangers, 0) >= knownScore + FOUNDING_LEAD * (kinds.length === 0 ? 1 : 2);
+    const kind = isFounder ? this.found() : null;
+    if (kind !== null) {
+      kind.dictionary.learn(value, LEARNED_BYTES_MAX);
+      this.chosen = kind;
       return;
     }
-    if (strangers.length + LEARNED_BYTES_MAX > DICTIONARY_BYTES_MAX / 2) strangers.clear();
-    this.teach(strangers, value);
+    const { memoryBytes } = strangers;
+    if (strangers.length + LEARNED_BYTES_MAX > SAMPLE_BYTES_MAX) strangers.clear();
+    strangers.learn(value, LEARNED_BYTES_MAX);
+    this.grownBytes += strangers.memoryBytes - memoryBytes;
     // Remembering a value costs more than trying to compress it, so only one stranger in eight is remembered.
     this.strangeBytes -= 8 * Math.min(value.length, LEARNED_BYTES_MAX);
-  }
-
-  private teach(dictionary: Dictionary, value: Bytes): void {
-    const { memoryBytes } = dictionary;
-    dictionary.learn(value, LEARNED_BYTES_MAX);
-    this.grownBytes += dictionary.memoryBytes - memoryBytes;
-  }
-
-  private endWindow(kind: Kind): void {
-    const ratio = kind.storedBytes / kind.plainBytes;
-    kind.plainBytes = kind.storedBytes = 0;
-    kind.bestRatio = Math.min(kind.bestRatio, ratio);
-    kind.worseWindows = ratio > kind.bestRatio * WORSE_FACTOR ? kind.worseWindows + 1 : 0;
-    if (kind.worseWindows === WORSE_WINDOWS_MAX) this.close((each) => each === kind);
   }
 }
 
@@ -163,6 +190,16 @@ function takeProbes({ buffer, start, end }: Bytes): void {
     probes[2 * i] = words.getInt32(at, true);
     probes[2 * i + 1] = words.getInt32(at + 4, true);
   }
+}
+
+function varietyOfProbes(): number {
+  let variety = 0;
+  isInProbes.fill(0);
+  for (let i = 0; i < probeBytes.length; i++) {
+    variety += 1 - isInProbes[probeBytes[i]];
+    isInProbes[probeBytes[i]] = 1;
+  }
+  return variety;
 }
 
 /** Returns the number of probes that the dictionary has, or `floor` as soon as it cannot have more. */
