@@ -24,6 +24,7 @@ import { benchAvailability, benchKubernetes, benchOutages, benchStock } from './
 import { benchLarge } from './large';
 import { benchLibrary } from './library';
 import { benchShared } from './shared-cache';
+import { benchSharedCosts } from './shared-costs';
 import { benchLimits } from './limits';
 import { benchMemory } from './memory';
 import { benchAutoCompression } from './auto-compression';
@@ -105,6 +106,7 @@ Questions
   library      what middleware costs a proxy, and createCache beside lru-cache
   tenants      a tenant beside one that makes mistakes, and the CPU for 10,000 tenants
   shared       openCache with four workers and a trace, beside lru-cache and Keyv with Redis
+  shared-costs the CPU of openCache beside the last release and ioredis, and its old values
   testing      the test kit: time and memory to start servers and clusters
   sentinel     the time of a failover with Redis Sentinel
   failover     the times of failovers and switches: slotcache node, daemons in three zones, and Sentinel (root)
@@ -200,6 +202,7 @@ const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['library', benchLibrary],
   ['tenants', benchTenants],
   ['shared', benchShared],
+  ['shared-costs', benchSharedCosts],
   ['testing', benchTestKit],
   ['control', benchControl],
   ['platform', benchPlatform],

@@ -178,14 +178,14 @@ async function timeStart(): Promise<number[]> {
   return [importMs, firstMs, laterMs];
 }
 
-async function pidAt(path: string): Promise<number> {
+export async function pidAt(path: string): Promise<number> {
   const client = await connectTo({ path });
   const info = (await client.command('INFO', 'server')) as string;
   await client.close();
   return Number(/process_id:(\d+)/.exec(info)![1]);
 }
 
-function ask<Reply>(worker: HelperProcess, ...call: unknown[]): Promise<Reply> {
+export function ask<Reply>(worker: HelperProcess, ...call: unknown[]): Promise<Reply> {
   return worker.ask(JSON.stringify(call)) as Promise<Reply>;
 }
 

@@ -33,7 +33,7 @@ export const isSlow = matching(
 /** By folder, the files that take about four seconds or more even with few rounds (measured). `npm test` leaves them out. */
 const MEDIUM: Readonly<Record<string, string>> = {
   base: 'glob real-files wide-bytes',
-  cache: 'local local-redis open-cache',
+  cache: 'copies local local-redis open-cache',
   'cluster/common': 'stored-settings',
   'cluster/forming': 'forming new-address reshaping',
   'cluster/moves': 'full-cache script-keys',

@@ -1,12 +1,9 @@
 /**
  * Link: the one connection of an open cache. It reconnects by itself, and keeps the process alive only while a reply is awaited.
- *
- * Invalidations come over the same connection as the replies. So a reply proves that all invalidations have arrived which the server
- * sent before the request left. Copies are used only shortly after such a proof. That needs no heartbeat, and also holds for a
- * silent link, and for a loop of reads that never returns to the event loop.
+ * Invalidations come over the same connection as the replies.
  */
 import type { Socket } from 'node:net';
-import { CacheError, realClock, realTimers, within } from '../base';
+import { CacheError, realClock, realTimers, testBeds, within, type TestBedLink } from '../base';
 import { addressText, type Client } from '../net';
 import { connectTo } from '../parts/external/connect';
 import type { CommandArgument, PushReply, Reply } from '../resp';
@@ -20,7 +17,10 @@ export interface LinkEvents {
   failed(error: Error): void;
 }
 
-export const STALE_MS_MAX = 100;
+/** The time of expiries and of `loadTimeoutMs`. */
+export type CacheClock = TestBedLink['clock'];
+
+const REAL_CLOCK: CacheClock = { wallMs: realClock.wallMs, after: (ms, task) => realTimers.after(ms, task, true) };
 /** Silence is counted in checks, so that a process that was busy does not blame the server. */
 const SILENT_CHECKS_MAX = 4;
 /** In a failover, a write can lose its connection to the master, and then one to a proxy that still waits for that master. */
@@ -31,15 +31,15 @@ export class Link {
   readonly local: LocalServer | null;
   /** It finds the server before each connection. */
   private readonly finder: LocalServer | Remote;
+  clock = REAL_CLOCK;
+  isTracking = false;
   private client: Client | null = null;
   private socket: Socket | null = null;
   private connecting: Promise<void> | null = null;
   private failures = 0;
   private loss = new CacheError('CONNECT_FAILED', 'the cache is not connected');
-  private isTracking = false;
   private isClosed = false;
-  private confirmedMs = -Infinity;
-  private ping: { readonly sentMs: number; readonly reply: Promise<unknown> } | null = null;
+  private batches = 0;
   private leftMs = -Infinity;
   private awaited = 0;
   private isWatched = false;
@@ -61,18 +61,9 @@ export class Link {
     return this.client !== null;
   }
 
-  /** Whether the copies of this process may be used at this wall time, which unlike the monotonic one passes during a suspend. */
-  isCurrent(nowMs: number): boolean {
-    return this.isTracking && isRecent(this.confirmedMs, nowMs);
-  }
-
-  /** Resolves with whether the copies that remain afterwards may be used. One PING serves all who ask at about the same time. */
-  async confirm(nowMs: number): Promise<boolean> {
-    const { client } = this;
-    if (!this.isTracking) return false;
-    if (this.ping === null || !isRecent(this.ping.sentMs, nowMs))
-      this.ping = { sentMs: nowMs, reply: this.send('PING').catch(() => null) };
-    return (await this.ping.reply) !== null && this.client === client;
+  /** The number of the commands that will leave together, or null if all have left. */
+  get unsentBatch(): number | null {
+    return this.client?.inTurn === true ? this.batches : null;
   }
 
   /** Rejects for a mistake in the setup. An application must be able to start during an outage, so that is only reported. */
@@ -89,13 +80,11 @@ export class Link {
   async send(...words: CommandArgument[]): Promise<Reply> {
     const { client } = this;
     if (client === null) throw this.loss;
-    const sentMs = realClock.wallMs();
+    if (!client.inTurn) this.batches++;
     this.awaited++;
     if (this.awaited === 1) this.beginWaiting();
     try {
-      const reply = await client.command(...words);
-      this.confirmedMs = sentMs;
-      return reply;
+      return await client.command(...words);
     } catch (error) {
       // After a failover, the same name may lead to the new master, but this connection stays at the former one.
       if ((error as Error).message.startsWith('READONLY') && client === this.client) this.leave(error as Error);
@@ -159,7 +148,13 @@ export class Link {
       throw error;
     }
     this.failures = 0;
+    const [, port] = /^(?:127\.0\.0\.1|localhost):(\d+)$/.exec(this.address) ?? [];
+    const bed = testBeds().get(Number(port));
+    this.clock = bed?.clock ?? REAL_CLOCK;
+    bed?.resetListeners.add(this.dropAll);
   }
+
+  private readonly dropAll = (): void => this.events.invalidated(null);
 
   /** A server without RESP3 or without tracking works too, but this process then keeps no copies. */
   private async prepare(client: Client, isOpening: boolean): Promise<void> {
@@ -197,7 +192,7 @@ export class Link {
   }
 
   private lost(cause: Error | null): void {
-    this.client = this.ping = null;
+    this.client = null;
     this.loss = new CacheError('CLOSED', `the connection to its server is lost${cause ? `: ${cause.message}` : ''}`, {
       cause,
     });
@@ -219,9 +214,4 @@ export class Link {
     realTimers.after(Math.min(RETRY_MS.max, RETRY_MS.first * 2 ** this.failures), () => this.reconnect());
     this.events.failed(error);
   }
-}
-
-/** Whether the reply to a request of that time is new enough for a reader. */
-export function isRecent(sentMs: number, nowMs: number): boolean {
-  return nowMs >= sentMs && nowMs < sentMs + STALE_MS_MAX;
 }

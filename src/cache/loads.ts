@@ -1,80 +1,124 @@
 /**
- * Loads: calls the loaders of one open cache. Calls of this process share a load here, and processes agree through Miss.
+ * Loads: calls the loaders of one open cache. Calls of this process share a *flight*, and processes agree through Miss.
+ *
+ * A load may have read its source before a write that has resolved since. So a caller that came after the load had begun gets
+ * its result only if the lease of the load has outlasted that call, and its tags are unchanged. Otherwise it must begin again.
  */
-import { CacheError, realClock, realTimers } from '../base';
+import { CacheError, ignore, pause, realClock, realTimers } from '../base';
 import { Miss } from '../parts/loading';
 import type { CommandArgument, Reply } from '../resp';
-import { STALE_MS_MAX } from './link';
-import { checkedTags, checkedTtl, type Policy } from './options';
-import type { Tagging, Tags } from './tags';
-import { encode, Stored, taggingOf, withTags } from './values';
+import type { Events } from './events';
+import type { CacheClock, Link } from './link';
+import { checkedTags, checkedTtl, type Checked, type Policy } from './options';
+import { MARK_MS_MIN, type Tagging, type Tags } from './tags';
+import { encode, Stored, withTags } from './values';
 
 export type Load = (signal?: AbortSignal) => unknown;
 
-/** A loader has returned a value that is not stored. */
-export class NotStored extends Error {}
-
-/** A tag of a value may have been invalidated during its load. Only those who asked before the load began may have the value. */
-export class Overlapped extends NotStored {
-  constructor(
-    readonly beganMs: number,
-    readonly bytes: Buffer,
-  ) {
-    super();
-  }
+/** One call of `fetch`. */
+export interface Fetch {
+  readonly key: string;
+  readonly load: Load;
+  readonly policy: Policy;
+  /** On the monotonic clock. */
+  readonly askedMs: number;
+  /** Is called when it waits for a load of somebody else. */
+  readonly onWait?: (() => void) | undefined;
+  /** Whether the server had the value after all. */
+  isFound?: boolean;
 }
 
+/** The result of a load is of no use for this caller. */
+export const AGAIN = Symbol('again');
+
+/** A loader has returned a value that is not stored. */
+class NotStored extends Error {}
+
+interface Flight {
+  readonly starter: Fetch;
+  readonly sinceMs: number;
+  bytes: Promise<Reply>;
+  /** When the loader of the starter was called, and what it has returned. */
+  beganMs: number;
+  loaded: unknown;
+  tagging: Tagging | null;
+  miss: Miss | null;
+  /** Resolves with whether it has not ended within SLOW_MS. */
+  isSlow: Promise<boolean> | null;
+}
+
+/** A later fetch asks for the lease itself, which tells whether the running load is still of use. */
+const JOIN_MS = 100;
+const SLOW_MS = 200;
 /** A loader that takes longer may hang, so its lease is no longer renewed, and another one begins beside it. */
 const LOAD_MS_MAX = 60_000;
 /** After a reload has failed, the expired value is served for so long without a new attempt. */
 const RELOAD_PAUSE_MS = 1000;
+const FRAMES_MAX = 200;
 
 interface LoadHost {
-  /** The expiry for a value whose function gives none. */
-  readonly ttlMs: number | undefined;
-  nameOf(key: string): string;
-  /** Whether the server can be asked about this key. */
-  isUsable(key: string): boolean;
-  send(...words: CommandArgument[]): Promise<Reply>;
+  readonly options: Checked;
+  readonly link: Link;
   readonly tags: Tags;
+  readonly events: Events;
+  nameOf(key: string): string;
+  isInDoubt(key: string): boolean;
+  send(...words: CommandArgument[]): Promise<Reply>;
   /** Whether a value with this tagging may be served under this policy. */
-  isValid(tagging: Tagging | null, policy: Policy): boolean | Promise<boolean>;
+  areTagsValid(stored: Pick<Stored, 'tagging' | 'expiresAtMs'>, policy: Policy): Promise<boolean>;
+  /** The value, or undefined if it cannot be read. */
+  valueOf(key: string, stored: Stored): unknown;
   report(error: Error): void;
 }
 
+let calls = 0;
+
 export class Loads {
-  /** Calls of a loader. */
-  count = 0;
   private readonly byToken = new Map<string, Promise<Reply | undefined>>();
-  /** The fetches that others may join, by their keys. */
-  private readonly flights = new Map<string, { readonly sinceMs: number; readonly value: Promise<Reply> }>();
+  /** The flights that others may join, by their keys. */
+  private readonly flights = new Map<string, Flight>();
+  /** For each key whose loader runs, the name of the function that awaits it. */
+  private readonly frames = new Map<string, string>();
   private readonly reloading = new Set<string>();
 
   constructor(private readonly host: LoadHost) {}
 
-  /**
-   * A later fetch asks for the lease itself, which tells whether the running load is still of use.
-   * @throws NotStored, and what the loader throws (rejects)
-   */
-  join(key: string, load: Load, policy: Policy): Promise<Reply> {
-    const { flights } = this;
-    const sinceMs = realClock.monotonicMs();
-    const running = flights.get(key);
-    if (running !== undefined && sinceMs - running.sinceMs < STALE_MS_MAX) return running.value;
-    const value: Promise<Reply> = this.run(key, load, policy, false).finally(
-      () => flights.get(key)?.value === value && flights.delete(key),
-    );
-    flights.set(key, { sinceMs, value });
-    return value;
+  /** Resolves with the value, or with AGAIN. @throws what the loader throws (rejects) */
+  async fetch(fetch: Fetch): Promise<unknown> {
+    const { host } = this;
+    const { askedMs, key, policy } = fetch;
+    let flight = this.flightOf(fetch);
+    if (this.frames.has(key) && flight.beganMs <= askedMs && (await isSlow(flight))) {
+      this.refuseOwnLoader(key);
+      flight = this.flightOf(fetch);
+    }
+    let bytes: Reply;
+    try {
+      bytes = await flight.bytes;
+    } catch (error) {
+      if (!(error instanceof NotStored)) throw error;
+      // Without the bytes there is no copy, so each caller needs a load of its own.
+      return flight.starter === fetch && flight.loaded !== undefined ? flight.loaded : this.call(fetch);
+    }
+    const isEarly = askedMs <= flight.beganMs;
+    // The caller whose loader has run needs no copy.
+    if (flight.starter === fetch && isEarly && host.options.frozen !== true) return flight.loaded;
+    const stored = Stored.of(bytes, host.options.frozen);
+    if (!isEarly && !(await this.isCurrent(flight, stored, fetch))) return AGAIN;
+    fetch.isFound = flight.miss?.wasStored === true;
+    if (stored === null) return undefined;
+    const value = stored.version === policy.version ? host.valueOf(key, stored) : AGAIN;
+    return value === undefined ? this.call(fetch) : value;
   }
 
   /** Loads an expired value in the background, unless some process does so already. */
-  reload(key: string, load: Load, policy: Policy): void {
+  reload(fetch: Fetch): void {
+    const { key } = fetch;
     if (this.reloading.has(key)) return;
     const endAfter = (ms: number): void => void realTimers.after(ms, () => this.reloading.delete(key));
     this.reloading.add(key);
-    this.run(key, load, policy, true).then(
-      (bytes) => (bytes === null ? endAfter(STALE_MS_MAX) : this.reloading.delete(key)),
+    this.start(fetch, true).bytes.then(
+      (bytes) => (bytes === null ? endAfter(JOIN_MS) : this.reloading.delete(key)),
       (error: Error) => {
         if (!(error instanceof NotStored)) this.host.report(error);
         endAfter(RELOAD_PAUSE_MS);
@@ -82,52 +126,134 @@ export class Loads {
     );
   }
 
-  /** After a write of this process, no fetch may join an earlier one. Null stands for all keys. */
+  /** After a write of this process, no fetch needs to wait for an earlier one. Null stands for all keys. */
   forget(key: string | null): void {
     if (key === null) this.flights.clear();
     else this.flights.delete(key);
   }
 
-  private async run(key: string, load: Load, policy: Policy, neverWaits: boolean): Promise<Reply> {
+  private flightOf(fetch: Fetch): Flight {
+    const { flights } = this;
+    const { key, policy } = fetch;
+    const running = flights.get(key);
+    if (running?.starter.policy.version === policy.version && realClock.monotonicMs() - running.sinceMs < JOIN_MS) {
+      fetch.onWait?.();
+      return running;
+    }
+    const flight = this.start(fetch, false);
+    const end = (): unknown => flights.get(key) === flight && flights.delete(key);
+    flights.set(key, flight);
+    flight.bytes.then(end, end);
+    return flight;
+  }
+
+  private async isCurrent({ miss, tagging }: Flight, stored: Stored | null, fetch: Fetch): Promise<boolean> {
+    if (miss === null || fetch.askedMs > miss.currentAtMs) return false;
+    return (
+      (stored === null && tagging === null) ||
+      this.host.areTagsValid(stored ?? { tagging, expiresAtMs: 0 }, fetch.policy)
+    );
+  }
+
+  private start(starter: Fetch, neverWaits: boolean): Flight {
+    const sinceMs = realClock.monotonicMs();
+    const flight = { starter, sinceMs, beganMs: -Infinity, loaded: undefined, tagging: null, miss: null, isSlow: null };
+    return Object.assign(flight, { bytes: this.run(flight as Flight, neverWaits) });
+  }
+
+  private async run(flight: Flight, neverWaits: boolean): Promise<Reply> {
     const { host } = this;
-    const hasExpired = async (bytes: Buffer): Promise<boolean> =>
-      Stored.hasExpired(bytes, realClock.wallMs()) || !(await host.isValid(taggingOf(bytes), policy));
-    const isUsable = host.isUsable(key);
+    const { key, onWait, policy } = flight.starter;
+    const name = Buffer.from(host.nameOf(key));
+    const isUsable = !host.isInDoubt(key) && host.link.isConnected;
+    const marksMs = policy.ttlMsOf === null ? keptMsOf(policy) : MARK_MS_MIN;
+    const begin = () => (hasTags(policy) && isUsable ? host.tags.begin(policy.tags, marksMs) : null);
+    // The stamp shares its round trip with the lease. After a wait it would be too old.
+    let stamping = begin();
     let endMs = Infinity;
-    const isOverdue = (): boolean => realClock.monotonicMs() > endMs;
-    const options = { ttlMs: undefined as number | undefined, isOneSlot: true, hasExpired, isOverdue, neverWaits };
-    const loader = {
-      load: async () => {
-        this.count++;
-        const beganMs = realClock.monotonicMs();
-        endMs = beganMs + Math.max(LOAD_MS_MAX, policy.loadTimeoutMs);
-        const since = hasTags(policy) && isUsable ? await host.tags.begin(policy.tags) : null;
-        const value = await callWithin(policy.loadTimeoutMs, load);
-        if (value === undefined) return null;
-        const { bytes, keptMs, tags } = this.encoded(value, policy);
-        options.ttlMs = keptMs;
-        if (!hasTags(policy) || !isUsable) return bytes;
-        if (since === null || !(await host.tags.end({ since, tags }, keptMs))) throw new Overlapped(beganMs, bytes);
-        return withTags(bytes, { since, tags });
-      },
+    const options = {
+      ttlMs: undefined as number | undefined,
+      isOneSlot: true,
+      hasExpired: (bytes: Buffer) => this.isUseless(bytes, policy),
+      isOverdue: () => realClock.monotonicMs() > endMs,
+      neverWaits,
     };
-    const send = (...words: CommandArgument[]): Promise<Reply> =>
-      host.send(...words).catch((error: Error) => {
-        host.report(error);
-        throw new CacheError('REPLY', 'the cache cannot be used');
-      });
-    if (!isUsable) return loader.load();
-    return new Miss(options, this.byToken, loader, Buffer.from(host.nameOf(key)), send).value();
+    const load = async (): Promise<Buffer | null> => {
+      const since = await (stamping ?? begin());
+      flight.beganMs = realClock.monotonicMs();
+      flight.tagging = since === null ? null : { since, tags: policy.tags };
+      endMs = flight.beganMs + Math.max(LOAD_MS_MAX, policy.loadTimeoutMs);
+      flight.loaded = await this.call(flight.starter);
+      if (flight.loaded === undefined) return null;
+      const { bytes, keptMs, tags } = this.encoded(flight.loaded, policy);
+      options.ttlMs = keptMs;
+      if (!hasTags(policy) || !isUsable) return bytes;
+      if (since === null) throw new NotStored();
+      // A load that has overlapped an invalidation needs no check here, because its stamp makes the value invalid.
+      if (tags !== policy.tags || keptMs !== marksMs) void host.tags.begin(tags, keptMs);
+      return withTags(bytes, { since, tags });
+    };
+    const goOnWithout = (): void => {
+      stamping = null;
+      onWait?.();
+    };
+    if (!isUsable) return load();
+    flight.miss = new Miss(options, this.byToken, { load, goOnWithout }, name, this.send);
+    return flight.miss.value();
+  }
+
+  private readonly send = (...words: CommandArgument[]): Promise<Reply> =>
+    this.host.send(...words).catch((error: Error) => {
+      this.host.report(error);
+      throw new CacheError('REPLY', 'the cache cannot be used');
+    });
+
+  /** Such bytes are replaced by the result of a load. */
+  private async isUseless(bytes: Buffer, policy: Policy): Promise<boolean> {
+    const { host } = this;
+    const stored = Stored.of(bytes)!;
+    if (stored.version !== policy.version || stored.overdueMs(host.link.clock.wallMs()) >= 0) return true;
+    return stored.read() === undefined || !(await host.areTagsValid(stored, policy));
+  }
+
+  private async call({ key, load, policy }: Fetch): Promise<unknown> {
+    const { frames, host } = this;
+    const frame = `slotcacheLoad${++calls}_`;
+    const named = { [frame]: async (...signal: [AbortSignal?]) => await load(...signal) }[frame];
+    frames.set(key, frame);
+    try {
+      return await host.events.load(key, () => callWithin(host.link.clock, policy.loadTimeoutMs, named));
+    } finally {
+      if (frames.get(key) === frame) frames.delete(key);
+    }
+  }
+
+  /**
+   * The async stack shows who awaits this call. AsyncLocalStorage would tell that too, but before Node 24 it slows every promise
+   * of the application. If the stack is broken, the fetch waits until the load counts as hung.
+   */
+  private refuseOwnLoader(key: string): void {
+    const frame = this.frames.get(key);
+    const limit = Error.stackTraceLimit;
+    Reflect.set(Error, 'stackTraceLimit', FRAMES_MAX);
+    const error = new CacheError('BAD_VALUE', `the loader of '${key}' fetches that key, and would wait for itself`);
+    Reflect.set(Error, 'stackTraceLimit', limit);
+    if (frame !== undefined && String(error.stack).includes(frame)) throw error;
   }
 
   /** @throws NotStored */
   private encoded(value: unknown, policy: Policy) {
-    const ttlMs = typeof policy.ttlMs === 'function' ? (policy.ttlMs(value) ?? this.host.ttlMs) : policy.ttlMs;
+    const ttlMs = policy.ttlMsOf?.(value) ?? policy.ttlMs;
     // An expiry that is computed from a date may have passed.
-    if (ttlMs !== undefined && ttlMs <= 0) throw new NotStored();
+    if (ttlMs <= 0) throw new NotStored();
     const tags = policy.tagsOf === null ? policy.tags : policy.tagsOf(value);
     try {
-      return { ...encodedWith(value, checkedTtl(ttlMs), policy), tags: checkedTags(tags) };
+      const timed = ttlMs === policy.ttlMs ? policy : { ...policy, ttlMs: checkedTtl(ttlMs)! };
+      return {
+        bytes: encodedWith(value, timed, this.host.link.clock),
+        keptMs: keptMsOf(timed),
+        tags: checkedTags(tags),
+      };
     } catch (error) {
       this.host.report(error as Error);
       throw new NotStored();
@@ -139,29 +265,33 @@ export function hasTags({ tags, tagsOf }: Policy): boolean {
   return tags.length > 0 || tagsOf !== null;
 }
 
-/** Returns the bytes of a value, and how long the server must keep them. @throws CacheError BAD_VALUE */
-export function encodedWith(value: unknown, ttlMs: number | undefined, { staleIfErrorMs, staleMs }: Policy) {
-  if (ttlMs === undefined || ttlMs === Infinity) return { bytes: encode(value, ''), keptMs: undefined };
-  const graceMs = Math.max(staleMs, staleIfErrorMs);
-  return { bytes: encode(value, Math.floor(realClock.wallMs()) + ttlMs, graceMs > 0), keptMs: ttlMs + graceMs };
+/** How long the server must keep a value; undefined for ever. */
+export function keptMsOf({ staleIfErrorMs, staleMs, ttlMs }: Policy): number | undefined {
+  return ttlMs === Infinity ? undefined : ttlMs + Math.max(staleMs, staleIfErrorMs);
+}
+
+/** @throws CacheError BAD_VALUE */
+export function encodedWith(value: unknown, policy: Policy, clock: CacheClock): Buffer {
+  const { ttlMs, version } = policy;
+  if (ttlMs === Infinity) return encode(value, '', false, version);
+  return encode(value, Math.floor(clock.wallMs()) + ttlMs, keptMsOf(policy) !== ttlMs, version);
+}
+
+function isSlow(flight: Flight): Promise<boolean> {
+  const ended = () => flight.bytes.catch(ignore).then(() => false);
+  return (flight.isSlow ??= Promise.race([ended(), pause(realTimers, SLOW_MS).then(() => true)]));
 }
 
 /** A loader that has optional parameters of its own must not get a signal unasked. */
-export async function callWithin(timeoutMs: number, load: Load): Promise<unknown> {
+function callWithin(clock: CacheClock, timeoutMs: number, load: (signal?: AbortSignal) => Promise<unknown>) {
   if (timeoutMs === 0) return load();
-  const controller = new AbortController();
-  let cancel = (): void => undefined;
-  const timeout = new Promise((_, reject) => {
-    const end = (): void => {
+  return new Promise((resolve, reject) => {
+    const controller = new AbortController();
+    const cancel = clock.after(timeoutMs, () => {
       const error = new CacheError('TIMEOUT', `the loader has not answered within ${timeoutMs} ms`);
       reject(error);
       controller.abort(error);
-    };
-    cancel = realTimers.after(timeoutMs, end, true);
+    });
+    load(controller.signal).then(resolve, reject).finally(cancel);
   });
-  try {
-    return await Promise.race([load(controller.signal), timeout]);
-  } finally {
-    cancel();
-  }
 }

@@ -4,21 +4,24 @@
  * A read reserves its entry before it asks the server. An invalidation removes the entry, and the reply then fills nothing, in
  * whichever order the two are handled. The oldest entry is evicted, unless it was read since it was last passed over.
  */
+import { cellOf } from './registry';
 import type { Stored } from './values';
 
 export interface Entry {
   value: Stored | null;
+  /** The cell of its key in the registry. */
+  cell: number;
   untilMs: number;
   bytes: number;
   isRead: boolean;
   reads: number;
   /** The request for its value that is on its way. */
-  request: { readonly sentMs: number; readonly value: Promise<Stored | null> } | null;
+  request: { readonly batch: number; readonly value: Promise<Stored | null> } | null;
 }
 
 /**
  * A copy is read anew after this time. So the server learns that the key is hot, and does not evict it. And a proxy that hears
- * nothing of one master cannot keep a copy alive.
+ * nothing of one master cannot keep a copy alive that another program has changed.
  */
 const AGE_MS_MAX = 5000;
 const ENTRY_BYTES = 250;
@@ -31,7 +34,7 @@ export class Near {
 
   constructor(private readonly bytesMax: number) {}
 
-  get(key: string, nowMs: number): Stored | null {
+  get(key: string, nowMs: number): Entry | null {
     const entry = this.entries.get(key);
     if (entry === undefined || nowMs >= entry.untilMs) return null;
     const { value } = entry;
@@ -41,7 +44,7 @@ export class Near {
       value?.keepDecoded(false, this.bytesMax / 4 - ENTRY_BYTES - key.length);
       this.count(key, entry);
     }
-    return value;
+    return entry;
   }
 
   /** Whether `get` would return a value. */
@@ -52,6 +55,7 @@ export class Near {
   reserve(key: string): Entry {
     const entry = this.entries.get(key) ?? {
       value: null,
+      cell: 0,
       untilMs: 0,
       bytes: 0,
       isRead: false,
@@ -64,9 +68,11 @@ export class Near {
 
   fill(key: string, entry: Entry, value: Stored | null, askedMs: number): void {
     if (this.entries.get(key) !== entry) return;
+    if (value === null) return this.drop(key);
     entry.value = value;
+    entry.cell = cellOf(key);
     entry.reads = 0;
-    entry.untilMs = Math.min(value?.expiresAtMs ?? 0, askedMs + AGE_MS_MAX);
+    entry.untilMs = Math.min(value.expiresAtMs, askedMs + AGE_MS_MAX);
     this.count(key, entry);
   }
 
@@ -81,7 +87,7 @@ export class Near {
   }
 
   private count(key: string, entry: Entry): void {
-    const bytes = ENTRY_BYTES + key.length + (entry.value?.bytes ?? Infinity);
+    const bytes = ENTRY_BYTES + key.length + entry.value!.bytes;
     if (bytes > this.bytesMax / 4) return this.drop(key);
     this.bytes += bytes - entry.bytes;
     entry.bytes = bytes;

@@ -5,19 +5,27 @@ import { checkOptions, demand, HOUR_MS, MIB, MINUTE_MS, parseMemory } from '../b
 import { urlOfEnvironment } from './remote';
 import { isText } from './values';
 
-export interface SharedCacheOptions {
-  /** Processes that open the same project and name share one cache. It has up to 64 letters, digits, '.', '_' and '-'. */
-  readonly name: string;
-  /** The size of a local cache, in bytes or such as `'64mb'`. It starts with 256 MiB, and follows each open that names a size. */
-  readonly maxmemory?: number | string | undefined;
+/** The options of a part. It takes those that it lacks from its cache. */
+export interface PartOptions {
   /** The expiry of values that are stored without one. The default is an hour. With `Infinity`, they stay until they are evicted. */
   readonly ttlMs?: number | undefined;
   /** For so long after its expiry, `fetch` returns a value at once, while one process reloads it. */
   readonly staleMs?: number | undefined;
   /** For so long after its expiry, `fetch` returns a value if the loader throws. */
   readonly staleIfErrorMs?: number | undefined;
+  /** Whether `staleIfErrorMs` applies to this error. By default it does, unless the error has a `status` or `statusCode` from 400 to 499, other than 408 and 429. */
+  readonly staleIf?: ((error: unknown) => boolean) | undefined;
   /** After this time a load fails with TIMEOUT. Only with this option does the loader get an AbortSignal. */
   readonly loadTimeoutMs?: number | undefined;
+  /** Change it with the form of your values: one of another version is a miss. A number, or up to 64 characters. */
+  readonly version?: number | string | undefined;
+}
+
+export interface SharedCacheOptions extends PartOptions {
+  /** Processes that open the same project and name share one cache. It has up to 64 letters, digits, '.', '_' and '-'. */
+  readonly name: string;
+  /** The size of a local cache, in bytes or such as `'64mb'`. It starts with 256 MiB, and follows each open that names a size. */
+  readonly maxmemory?: number | string | undefined;
   /** Whether a local cache compresses its values always or never. It follows each open that says so. By default it does when it is nearly full. */
   readonly compression?: boolean | undefined;
   /** A cluster or a Redis in place of the local server, whose own settings then count. The default comes from SLOTCACHE_URL, or from the variables of `slotcache url --sentinel`. With `false`, those are ignored. */
@@ -43,7 +51,7 @@ export interface SharedCacheOptions {
 export type Checked = ReturnType<typeof checked>;
 
 const NAMES =
-  'name maxmemory ttlMs staleMs staleIfErrorMs loadTimeoutMs compression url tls nearMemory frozen private project lingerMs timeoutMs onError'.split(
+  'name maxmemory ttlMs staleMs staleIfErrorMs staleIf loadTimeoutMs version compression url tls nearMemory frozen private project lingerMs timeoutMs onError'.split(
     ' ',
   );
 const TYPES = {
@@ -77,15 +85,11 @@ export function isUnderTest(): boolean {
 export function checked(options: SharedCacheOptions) {
   checkOptions('openCache()', options, NAMES);
   const { maxmemory, name, nearMemory = 16 * MIB, timeoutMs = 2000 } = options;
-  demand(
-    typeof name === 'string' && /^[\w.-]{1,64}$/.test(name),
-    "openCache() needs a name of up to 64 letters, digits, '.', '_' and '-'",
-  );
+  checkName('openCache()', name);
   return {
     ...options,
     ...placeOf(options, `openCache({ project: 'shop', name: '${name}' })`),
-    ...policyOf(options, { ttlMs: HOUR_MS }),
-    ttlMs: checkedTtl(options.ttlMs) ?? HOUR_MS,
+    policy: versionedPolicyOf(options, DEFAULT_POLICY),
     maxmemory: maxmemory === undefined ? undefined : bytesOf('maxmemory', maxmemory, MIB),
     nearBytes: bytesOf('nearMemory', nearMemory, 0),
     timeoutMs: checkedMs('timeoutMs', timeoutMs),
@@ -138,6 +142,7 @@ export interface FetchOptions<Loaded = unknown> {
   readonly ttlMs?: number | ((value: Loaded) => number | undefined) | undefined;
   readonly staleMs?: number | undefined;
   readonly staleIfErrorMs?: number | undefined;
+  readonly staleIf?: ((error: unknown) => boolean) | undefined;
   readonly loadTimeoutMs?: number | undefined;
   /** `invalidate` with one of them ends the value. A function gets the loaded value. */
   readonly tags?: readonly string[] | ((value: Loaded) => readonly string[]) | undefined;
@@ -145,17 +150,42 @@ export interface FetchOptions<Loaded = unknown> {
 
 /** The options of the cache and of a call together. */
 export interface Policy {
-  readonly ttlMs: FetchOptions['ttlMs'];
+  readonly ttlMs: number;
+  readonly ttlMsOf: ((value: unknown) => number | undefined) | null;
   readonly staleMs: number;
   readonly staleIfErrorMs: number;
+  readonly staleIf: (error: unknown) => boolean;
   readonly loadTimeoutMs: number;
+  /** It is empty for values without a version. */
+  readonly version: string;
   /** The tags that are known before the load. */
   readonly tags: readonly string[];
   readonly tagsOf: ((value: unknown) => readonly string[]) | null;
 }
 
-const FETCH_NAMES = ['ttlMs', 'staleMs', 'staleIfErrorMs', 'loadTimeoutMs', 'tags'];
+const LOAD_NAMES = ['ttlMs', 'staleMs', 'staleIfErrorMs', 'staleIf', 'loadTimeoutMs'];
+const FETCH_NAMES = [...LOAD_NAMES, 'tags'];
 const NO_TAGS: readonly string[] = [];
+const DEFAULT_POLICY: Policy = {
+  ttlMs: HOUR_MS,
+  ttlMsOf: null,
+  staleMs: 0,
+  staleIfErrorMs: 0,
+  staleIf: (error) => !isRefusal(error),
+  loadTimeoutMs: 0,
+  version: '',
+  tags: NO_TAGS,
+  tagsOf: null,
+};
+
+/** A source that answers "forbidden" or "not found" is not down. Axios and got keep the status in `response`. */
+function isRefusal(error: unknown): boolean {
+  const { response } = Object(error) as Record<string, unknown>;
+  return [error, response].some((each) => {
+    const { statusCode, status = statusCode } = Object(each) as Record<string, number>;
+    return status >= 400 && status < 500 && status !== 408 && status !== 429;
+  });
+}
 
 /** @throws CacheError BAD_SETTING */
 export function checkedTtl(ttlMs: number | undefined): number | undefined {
@@ -169,10 +199,18 @@ export function checkedTags(tags: readonly string[] = NO_TAGS): readonly string[
 }
 
 /** A number is the form in which Keyv gives an expiry. @throws CacheError BAD_SETTING */
-export function optionsOfSet(given: number | SetOptions = {}) {
+export function policyOfSet(given: number | SetOptions | undefined, defaults: Policy): Policy {
+  if (given === undefined) return defaults;
   const options = typeof given === 'number' ? { ttlMs: given } : given;
   checkOptions('this method', options, ['ttlMs', 'tags']);
-  return { ttlMs: checkedTtl(options.ttlMs), tags: [...checkedTags(options.tags)] };
+  return policyOf({ ttlMs: checkedTtl(options.ttlMs), tags: [...checkedTags(options.tags)] }, defaults);
+}
+
+/** @throws CacheError BAD_SETTING */
+export function policyOfPart(name: string, options: PartOptions, defaults: Policy): Policy {
+  checkName('part()', name);
+  checkOptions('part()', options, [...LOAD_NAMES, 'version']);
+  return versionedPolicyOf(options, defaults);
 }
 
 /** @throws CacheError BAD_SETTING */
@@ -183,21 +221,39 @@ export function policyOfFetch(given: number | FetchOptions<never> | undefined, d
   return policyOf(given as FetchOptions, defaults);
 }
 
-function policyOf(
-  { loadTimeoutMs, staleIfErrorMs, staleMs, tags, ttlMs }: FetchOptions,
-  defaults: Partial<Policy>,
-): Policy {
+function versionedPolicyOf(options: PartOptions, defaults: Policy): Policy {
+  const { ttlMs, version = defaults.version } = options;
+  demand(
+    Number.isFinite(version) || (isText(version) && /^.{0,64}$/.test(version)),
+    'version must be a number, or one line of up to 64 characters',
+  );
+  return policyOf({ ...options, ttlMs: checkedTtl(ttlMs) }, { ...defaults, version: String(version) });
+}
+
+function policyOf(options: FetchOptions, defaults: Policy): Policy {
+  const { loadTimeoutMs, staleIf = defaults.staleIf, staleIfErrorMs, staleMs, tags, ttlMs } = options;
+  demand(typeof staleIf === 'function', 'staleIf must be a function that gets the error of a loader');
   return {
-    ttlMs: typeof ttlMs === 'function' ? ttlMs : (checkedTtl(ttlMs) ?? defaults.ttlMs),
+    ttlMs: typeof ttlMs === 'function' ? defaults.ttlMs : (checkedTtl(ttlMs) ?? defaults.ttlMs),
+    ttlMsOf: typeof ttlMs === 'function' ? ttlMs : null,
     staleMs: spanMs('staleMs', staleMs, defaults.staleMs),
     staleIfErrorMs: spanMs('staleIfErrorMs', staleIfErrorMs, defaults.staleIfErrorMs),
+    staleIf,
     loadTimeoutMs: spanMs('loadTimeoutMs', loadTimeoutMs, defaults.loadTimeoutMs),
+    version: defaults.version,
     tags: typeof tags === 'function' ? NO_TAGS : checkedTags(tags),
     tagsOf: typeof tags === 'function' ? tags : null,
   };
 }
 
-function spanMs(option: string, ms: number | undefined, defaultMs = 0): number {
+function checkName(subject: string, name: string): void {
+  demand(
+    typeof name === 'string' && /^[\w.-]{1,64}$/.test(name),
+    `${subject} needs a name of up to 64 letters, digits, '.', '_' and '-'`,
+  );
+}
+
+function spanMs(option: string, ms: number | undefined, defaultMs: number): number {
   return ms === undefined ? defaultMs : ms === 0 ? 0 : checkedMs(option, ms);
 }
 

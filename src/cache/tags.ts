@@ -6,7 +6,7 @@
  * tags has a mark that is later than its own stamp.
  *
  * An invalidation deletes the mark, and writes the new count into one of 4,096 *cells*, which a hash of the tag chooses. A missing
- * mark is made from its cell. So tags that nobody uses take no memory, and one that is new is seldom taken for invalidated.
+ * mark is made from its cell. A mark lives up to twice as long as its values. So tags that nobody uses take no memory, and one that is new is seldom taken for invalidated.
  *
  * The server may evict any of these keys, which can only cause misses. Lost cells all return with the present count. A lost counter
  * returns with another random *epoch*, and stamps of different epochs never match. The counter also keeps up with the wall clock,
@@ -15,10 +15,10 @@
  * The counter and the marks are values of the cache under reserved keys, so processes keep copies of them as of any other.
  * Those keys begin with a brace, which ends the hash tag. So they are all in one slot, and a script can change them in one step.
  */
-import { randomBytes } from 'node:crypto';
-import { realClock } from '../base';
+import { randomUUID } from 'node:crypto';
+import { HOUR_MS, realClock } from '../base';
 import type { CommandArgument, Reply } from '../resp';
-import type { Stored } from './values';
+import type { Copies } from './copies';
 
 /** Eight hexadecimal digits of the epoch, and fifteen decimal ones of the count. Stamps of one epoch can be compared as text. */
 export type Stamp = string;
@@ -30,11 +30,12 @@ export interface Tagging {
 
 export const STAMP_LENGTH = 23;
 const EPOCH_LENGTH = 8;
-const COUNTER = '}slotcache-tags';
+export const COUNTER = '}slotcache-tags';
+const BRACE = COUNTER.charCodeAt(0);
 const CELLS = `${COUNTER}-cells`;
 const MARK = `${COUNTER}:`;
-/** A mark outlives each value that has its tag, and stays at least for this time, which is longer than a load. */
-const MARK_MS_MIN = 3_600_000;
+/** Most loads are shorter. A mark that ends too early is made again from its cell. */
+export const MARK_MS_MIN = 500;
 
 /** As values, stamps follow the two characters `s:`. The key of the cells begins with the stamp of its creation. */
 const EPOCH_END = 2 + EPOCH_LENGTH;
@@ -53,15 +54,15 @@ if not now then now = ARGV[1] redis.call('SET', KEYS[1], now) end
 if not first then first = now redis.call('SET', KEYS[2], first) end
 local stamps, ms = {now}, tonumber(ARGV[2])
 for i = 3, #KEYS do
-  local mark, left = redis.call('GET', KEYS[i]), redis.call('PTTL', KEYS[i])
+  local mark = redis.call('GET', KEYS[i])
+  local left = mark and redis.call('PTTL', KEYS[i])
   if not isOfEpoch(mark) then
     local at = cellOf(KEYS[i])
     local cell = tonumber(redis.call('GETRANGE', KEYS[2], at, at + ${COUNT_LENGTH - 1})) or 0
     mark, left = now:sub(1, ${EPOCH_END}) .. digitsOf(math.max(cell, countOf(first))), 0
-    redis.call('SET', KEYS[i], mark)
   end
-  if left >= 0 and ms == 0 then redis.call('PERSIST', KEYS[i]) end
-  if left >= 0 and left < ms then redis.call('PEXPIRE', KEYS[i], string.format('%.0f', 2 * ms)) end
+  if left >= 0 and ms == 0 then redis.call('SET', KEYS[i], mark) end
+  if left >= 0 and left < ms then redis.call('SET', KEYS[i], mark, 'PX', string.format('%.0f', 2 * ms)) end
   stamps[i - 1] = mark
 end
 return stamps`;
@@ -75,9 +76,7 @@ if first then redis.call('SETRANGE', KEYS[2], cellOf(KEYS[3]), digits) end`;
 
 interface TagHost {
   nameOf(key: string): string;
-  /** The copy of this process, if it may be used. */
-  copyOf(key: string, nowMs: number): Stored | null;
-  read(key: string): Promise<Stored | null>;
+  readonly copies: Copies;
   isInDoubt(key: string): boolean;
   send(...words: CommandArgument[]): Promise<Reply>;
   readonly report: (error: Error) => void;
@@ -88,32 +87,32 @@ export class Tags {
 
   /** Whether the copies of this process prove that a value is valid. */
   areKnownUnchanged({ since, tags }: Tagging, nowMs: number): boolean {
-    for (const tag of tags) if (!isAtOrBefore(this.host.copyOf(markOf(tag), nowMs)?.read(), since)) return false;
+    for (const tag of tags) if (!isAtOrBefore(this.host.copies.get(markOf(tag), nowMs)?.read(), since)) return false;
     return true;
   }
 
   /** Returns the tags that were invalidated after the stamp, and those about which the server does not tell. */
-  async changed({ since, tags }: Tagging): Promise<string[]> {
-    const marks = await Promise.all(tags.map((tag) => this.markOf(tag)));
+  async changed({ since, tags }: Tagging, keptMs = HOUR_MS): Promise<string[]> {
+    const marks = await Promise.all(tags.map((tag) => this.markOf(tag, keptMs)));
     return tags.filter((_, i) => !isAtOrBefore(marks[i], since));
   }
 
-  /** The present stamp, or one that is up to 100 ms old. Null if the server does not answer. */
+  /** The present stamp. Null if the server does not answer. */
   async stamp(): Promise<Stamp | null> {
-    return ((await this.host.read(COUNTER))?.read() as Stamp | undefined) ?? this.begin([]);
+    return ((await this.host.copies.find(COUNTER))?.read() as Stamp | undefined) ?? this.begin([]);
   }
 
   /** Creates the mark if it is missing. Null if the server does not answer, or if an invalidation of this tag has failed. */
-  async markOf(tag: string): Promise<Stamp | null> {
+  async markOf(tag: string, keptMs = HOUR_MS): Promise<Stamp | null> {
     const { host } = this;
     if (host.isInDoubt(markOf(tag))) return null;
-    const mark = (await host.read(markOf(tag)))?.read() as Stamp | undefined;
-    return mark ?? (await this.keep([tag], MARK_MS_MIN).catch(host.report))?.[1] ?? null;
+    const mark = (await host.copies.find(markOf(tag)))?.read() as Stamp | undefined;
+    return mark ?? (await this.keep([tag], keptMs).catch(host.report))?.[1] ?? null;
   }
 
   /** Returns the stamp for a load. Its tags get their marks now, so that no other tag of their cells can void it. */
-  async begin(tags: readonly string[]): Promise<Stamp | null> {
-    return (await this.keep(tags, MARK_MS_MIN).catch(this.host.report))?.[0] ?? null;
+  async begin(tags: readonly string[], keptMs?: number): Promise<Stamp | null> {
+    return (await this.keep(tags, keptMs).catch(this.host.report))?.[0] ?? null;
   }
 
   /** Prepares the marks for a loaded value. Returns false if it must not be stored, because it has overlapped an invalidation. */
@@ -126,7 +125,7 @@ export class Tags {
   async keep(tags: readonly string[], keptMs: number | undefined): Promise<Stamp[]> {
     const names = [COUNTER, CELLS, ...tags.map(markOf)].map((key) => this.host.nameOf(key));
     const counter = `s:${newEpoch()}${String(Math.floor(realClock.wallMs())).padStart(COUNT_LENGTH, '0')}`;
-    const ms = keptMs === undefined ? 0 : Math.max(keptMs, MARK_MS_MIN);
+    const ms = keptMs === undefined ? 0 : Math.max(Math.ceil(keptMs), MARK_MS_MIN);
     const stamps = (await this.host.send('EVAL', KEEP_SCRIPT, names.length, ...names, counter, ms)) as Buffer[];
     return stamps.map((stamp) => stamp.toString('latin1', 2));
   }
@@ -144,7 +143,7 @@ export function markOf(tag: string): string {
 
 /** Whether this is the key of the counter, of the cells or of a mark. */
 export function isOfTags(key: string): boolean {
-  return key.startsWith(COUNTER);
+  return key.charCodeAt(0) === BRACE && key.startsWith(COUNTER);
 }
 
 export function isAtOrBefore(stamp: unknown, later: Stamp): boolean {
@@ -152,5 +151,5 @@ export function isAtOrBefore(stamp: unknown, later: Stamp): boolean {
 }
 
 function newEpoch(): string {
-  return randomBytes(EPOCH_LENGTH / 2).toString('hex');
+  return randomUUID().slice(0, EPOCH_LENGTH);
 }

@@ -8,6 +8,9 @@
  *
  * A value with tags has the letter `t`. After its colon come its stamp (tags.ts), its tags in JSON, a line feed, and the letter
  * and the data as above. Version 0.4.0 cannot check tags, and takes such a value for a miss.
+ *
+ * The letter `n` stands for a value with a version. Its data are that version, a line feed, and a letter and data as above.
+ * Version 0.5.0 takes it for a miss.
  */
 import { types } from 'node:util';
 import { DefaultDeserializer, serialize } from 'node:v8';
@@ -15,9 +18,8 @@ import { CacheError } from '../base';
 import { copyOf, copyOfView, freeze, heapBytesOf, isPlain, isTree, type Json } from './objects';
 import { STAMP_LENGTH, type Tagging } from './tags';
 
-const HEAD = /^([sjvt])(\d*):/;
+const HEAD = /^([sjvtn])(\d*):/;
 export const HEAD_BYTES_MAX = 20;
-const TAGGED = 't'.charCodeAt(0);
 const LONE_SURROGATE = /\p{Surrogate}/u;
 /** Only deeper values are searched for cycles, which costs time. */
 const USUAL_DEPTH_MAX = 32;
@@ -27,13 +29,15 @@ export function isText(value: unknown): value is string {
 }
 
 /** @throws CacheError BAD_VALUE */
-export function encode(value: unknown, atMs: number | '', staysLonger = false): Buffer {
+export function encode(value: unknown, atMs: number | '', staysLonger = false, version = ''): Buffer {
   const expiresAtMs = staysLonger && atMs !== '' ? `0${atMs}` : atMs;
   if (value === undefined)
     throw new CacheError('BAD_VALUE', 'undefined cannot be stored: store null, or delete the key');
-  if (isText(value)) return Buffer.from(`s${expiresAtMs}:${value}`);
-  if (new Inspection().isJson(value)) return Buffer.from(`j${expiresAtMs}:${JSON.stringify(value)}`);
-  return Buffer.concat([Buffer.from(`v${expiresAtMs}:`), serialize(value)]);
+  const head = (letter: string): string =>
+    version === '' ? `${letter}${expiresAtMs}:` : `n${expiresAtMs}:${version}\n${letter}`;
+  if (isText(value)) return Buffer.from(head('s') + value);
+  if (new Inspection().isJson(value)) return Buffer.from(head('j') + JSON.stringify(value));
+  return Buffer.concat([Buffer.from(head('v')), serialize(value)]);
 }
 
 /** Adds tags to the result of `encode`. */
@@ -43,10 +47,8 @@ export function withTags(bytes: Buffer, { since, tags }: Tagging): Buffer {
   return Buffer.concat([Buffer.from(tagged), bytes.subarray(head.length)]);
 }
 
-/** Null for a value without tags, and for bytes that only begin like one with tags. */
-export function taggingOf(bytes: Buffer): Tagging | null {
-  if (!Stored.hasTags(bytes)) return null;
-  const text = bytes.toString('utf8', headOf(bytes)[0].length, bytes.indexOf('\n'));
+/** Null for bytes that only begin like a value with tags. */
+function taggingIn(text: string): Tagging | null {
   try {
     const tags: unknown = JSON.parse(text.slice(STAMP_LENGTH));
     return Array.isArray(tags) && tags.every(isText) ? { since: text.slice(0, STAMP_LENGTH), tags } : null;
@@ -116,23 +118,37 @@ export class Stored {
     readonly expiresAtMs: number,
     private readonly staysLonger: boolean,
     readonly tagging: Tagging | null,
+    readonly version: string,
   ) {
     this.bytes = heapBytesOf(data) + heapBytesOf(tagging);
   }
 
-  static of(reply: unknown): Stored | null {
+  static of(reply: unknown, isFrozen = false): Stored | null {
     if (!Buffer.isBuffer(reply)) return null;
     const [head, letter, expiry] = headOf(reply);
-    const tagging = taggingOf(reply);
-    const start = tagging === null ? head.length : reply.indexOf('\n') + 2;
-    const format = tagging === null ? letter : String.fromCharCode(reply[start - 1]);
+    let format = letter;
+    let start = head.length;
+    /** Returns the rest of the line, and goes on after the letter that follows it. */
+    const line = (): string => {
+      const end = reply.indexOf('\n', start);
+      const text = reply.toString('utf8', start, end);
+      format = String.fromCharCode(reply[end + 1]);
+      start = end + 2;
+      return text;
+    };
+    const tagging = letter === 't' ? taggingIn(line()) : null;
+    if (letter === 't' && tagging === null) format = '';
+    const version = format === 'n' ? line() : '';
     // A small Buffer would keep its whole slab alive.
     const text = reply.toString(format === 'v' ? 'latin1' : 'utf8', start);
-    return new Stored(format, text, Number(expiry || Infinity), expiry.startsWith('0'), tagging);
+    const stored = new Stored(format, text, Number(expiry || Infinity), expiry.startsWith('0'), tagging, version);
+    if (isFrozen) stored.keepDecoded(true, Infinity);
+    return stored;
   }
 
-  static hasTags(bytes: Buffer): boolean {
-    return bytes[0] === TAGGED;
+  /** Whether this is the beginning of a value without tags and without a version. */
+  static isPlain(bytes: Buffer): boolean {
+    return /^[sjv]$/.test(headOf(bytes)[1]);
   }
 
   /** Whether these bytes are a value that has expired, and stays only to be served while it is reloaded. */

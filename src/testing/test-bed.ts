@@ -1,7 +1,17 @@
 /**
  * TestBed: what a test can do with a single server and with a cluster alike.
  */
-import { CacheError, checkOptions, demand, disposable, realClock, realTimers, sleep, type Log } from '../base';
+import {
+  CacheError,
+  checkOptions,
+  demand,
+  disposable,
+  realClock,
+  realTimers,
+  sleep,
+  testBeds,
+  type Log,
+} from '../base';
 import { LocalClient, type DataNode } from '../nodes/server';
 import { ExpiryCycle } from '../storage';
 import { commandsOf, type Data } from './data';
@@ -38,7 +48,8 @@ export abstract class TestBed {
   port = 0;
   protected readonly network = new TestNetwork();
   protected readonly faults = new Faults();
-  protected readonly clock: TestClock;
+  /** @internal */ readonly clock: TestClock;
+  /** @internal */ readonly resetListeners = new Set<() => void>();
   private release: (() => void) | null = null;
   private stopped: Promise<void> | null = null;
 
@@ -82,6 +93,7 @@ export abstract class TestBed {
     this.faults.rules.clear();
     this.clock.offsetMs = 0;
     await this.atMasters((client) => client.run(['FLUSHALL']));
+    for (const listener of this.resetListeners) listener();
   }
 
   /**
@@ -129,6 +141,7 @@ export abstract class TestBed {
    * afterAll(() => server.stop());
    */
   stop(): Promise<void> {
+    if (testBeds().get(this.port) === this) testBeds().delete(this.port);
     return (this.stopped ??= this.close().finally(this.release));
   }
 
@@ -145,6 +158,7 @@ export abstract class TestBed {
       await this.stop();
       throw error;
     }
+    if (this.port !== 0) testBeds().set(this.port, this);
     return disposable(this);
   }
 

@@ -217,6 +217,7 @@ export class TestServer extends TestBed {
       while (!loader.step(() => false));
       persistence.functions = loader.functions;
     });
+    for (const listener of this.resetListeners) listener();
   }
 
   protected get masters(): readonly DataNode[] {

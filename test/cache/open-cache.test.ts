@@ -1,10 +1,11 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
 import fc from 'fast-check';
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest';
+import { afterAll, beforeAll, describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import { openCache, type SharedCacheOptions } from 'slotcache/cache';
 import { startCluster, startServer } from 'slotcache/testing';
-import { STALE_MS_MAX } from '../../src/cache/link';
+import { LEASE_MS } from '../../src/cache/registry';
 import { hasProgram } from '../harness/daemon';
 import { freePort } from '../harness/ports';
 import { RedisProcess } from '../harness/redis';
@@ -69,8 +70,7 @@ for (const [title, start] of Object.entries(SERVERS))
       for (let i = 0; i < 20; i++) {
         await a.set('k', i);
         expect(await a.get('k')).toBe(i);
-        while ((await b.get('k')) !== i);
-        expect(await b.get('k')).toBe(i);
+        for (let read = 0; read < 5; read++) expect(await b.get('k')).toBe(i);
       }
       expect((await b.stats()).nearHits).toBeGreaterThan(0);
       await a.set('k', 1, { ttlMs: 50 });
@@ -171,7 +171,6 @@ for (const [title, start] of Object.entries(SERVERS))
       expect([await b.has('set'), (await b.stats()).nearHits > 60]).toEqual([true, true]);
       await a.invalidate(['x', 'unused']);
       expect(await a.getMany(keys)).toEqual([undefined, undefined, 'stays', 'stays']);
-      await sleep(STALE_MS_MAX);
       expect([await b.getMany(keys), await b.has('set')]).toEqual([[undefined, undefined, 'stays', 'stays'], false]);
       await expect(b.fetch('expired', () => Promise.reject(new Error('down')))).rejects.toThrow('down');
       expect(await b.fetch('set', () => 'new', { tags: ['x'] })).toBe('new');
@@ -223,6 +222,67 @@ for (const [title, start] of Object.entries(SERVERS))
       expect(await b.getMany(['k', 'l', 'm', 'n'])).toEqual([undefined, 'second', undefined, 'first']);
     });
 
+    test.each(['set', 'delete', 'clear', 'invalidate'] as const)(
+      'a fetch after a %s of another process does not get the result of an earlier load',
+      async (method) => {
+        const [a, b] = await two(url);
+        // The first write waits for a lease, which is longer than a load can be joined.
+        await b.delete('other');
+        for (const former of ['old', undefined]) {
+          const ends: ((value: string | undefined) => void)[] = [];
+          const options = { tags: ['k'] };
+          await a.delete('k');
+          const early = a.fetch('k', () => new Promise<string | undefined>((end) => ends.push(end)), options);
+          while (ends.length === 0) await sleep(1);
+          await b[method]('k', 'new', options);
+          const later = a.fetch('k', () => 'new', options);
+          await a.has('k');
+          ends[0](former);
+          expect([await early, await later]).toEqual([former, 'new']);
+        }
+      },
+    );
+
+    test('parts have their own keys and options, and deletions and tags reach all versions', async () => {
+      const [a, b] = await two(url);
+      const [v1, v2] = [a.part<number>('price', { version: 1 }), b.part<string>('price', { version: 'two' })];
+      await v1.set(7, 10, { tags: ['t'] });
+      await a.part('user').set(7, new Date(1));
+      for (let i = 0; i < 5; i++) expect([await v1.get(7), await v2.get(7)]).toEqual([10, undefined]);
+      expect([await v1.has(7), await v2.has(7), await a.has('price:7')]).toEqual([true, false, false]);
+      expect([await listed(v2.keys()), await listed(a.keys())]).toEqual([['7'], ['price:7', 'user:7']]);
+      for (const end of [() => v1.delete(7), () => v1.invalidate('t'), () => v1.clear()]) {
+        for (let i = 0; i < 5; i++) expect(await v2.fetch(7, () => 'ten', { tags: ['t'] })).toBe('ten');
+        expect([await v2.get(7), await v1.get(7)]).toEqual(['ten', undefined]);
+        await end();
+        expect(await v2.get(7)).toBeUndefined();
+      }
+      const both = [v1.fetch(8, () => sleep(20, 1)), a.part('price', { version: 2 }).fetch(8, () => sleep(20, 2))];
+      expect([await Promise.all(both), await b.get('user:7')]).toEqual([[1, 2], new Date(1)]);
+      expectTypeOf(await a.fetch('k', async () => ({ id: 1 }))).toEqualTypeOf<{ id: number }>();
+    });
+
+    test('many keys are set, fetched with one load, and deleted', async () => {
+      const [a, b] = await two(url);
+      const calls: number[][] = [];
+      const load = (ids: number[]) => sleep(50, new Map(ids.map((id) => [id, id === 3 ? undefined : -id])));
+      const noted = (ids: number[]) => load(calls[calls.push(ids.sort()) - 1]);
+      await a.setMany(new Map([1, 2].map((id) => [id, id])), { tags: ['t'] });
+      expect(await b.fetchMany([4, 1, 3, 2, 4], noted)).toEqual([-4, 1, undefined, 2, -4]);
+      expect(calls.splice(0)).toEqual([[3, 4]]);
+      const crossed = [a.fetchMany([5, 6, 7], noted), b.fetchMany([8, 7, 6], noted)];
+      expect((await Promise.all(crossed)).flat()).toEqual([-5, -6, -7, -8, -7, -6]);
+      expect(calls.flat().sort()).toEqual([5, 6, 7, 8]);
+      await expect(a.fetchMany([9, 10], () => [1])).rejects.toThrow('array of 2 values');
+      await expect(
+        a.setMany([
+          [9, 1],
+          [10, undefined],
+        ]),
+      ).rejects.toThrow('undefined cannot');
+      expect([await a.deleteMany([1, 3, 4, 9]), await b.getMany([1, 2, 4])]).toEqual([2, [undefined, 2, undefined]]);
+    });
+
     test.each(['set', 'delete', 'clear'] as const)('a load does not undo a %s', async (method) => {
       const [a, b] = await two(url);
       expect(await a.fetch('k', () => b[method]('k', 'new').then(() => 'old'))).toBe('old');
@@ -252,7 +312,7 @@ test('no eviction and no wrong clock brings an invalidated value back', async ()
   const check = fc.asyncProperty(steps, async (all) => {
     const valid = new Set<number>();
     await cache.clear();
-    expect(server.command('DBSIZE')).toBe(0);
+    expect(server.command('KEYS', '*}')).toEqual([]);
     for (const [step, i] of all) {
       const ofTags = (server.command('KEYS', '*slotcache-tags*') as string[]).sort()[i];
       if (step === 'set') await cache.set(i, i, { tags: [String(i)] }).then(() => valid.add(i));
@@ -265,12 +325,12 @@ test('no eviction and no wrong clock brings an invalidated value back', async ()
   await fc.assert(check, { numRuns: rounds(30, 500) });
 });
 
-test('an invalidation is one command, and a mark lives as long as its values', async () => {
+test('an invalidation has a fixed cost, and a mark lives as long as its values', async () => {
   await using server = await startServer();
   const [cache] = await two(server.url);
   const markTtl = () => server.command('TTL', (server.command('KEYS', '*tags:x}') as string[])[0]);
-  await cache.set('short', 1, { tags: ['x'], ttlMs: 10 });
-  expect(markTtl()).toBeGreaterThan(0);
+  await cache.set('short', 1, { tags: ['x'], ttlMs: 30_000 });
+  expect(markTtl()).toSatisfy((seconds: number) => seconds > 0 && seconds <= 60);
   await cache.fetch('long', () => 1, { tags: ['x'], ttlMs: 1e9 });
   expect(markTtl()).toBeGreaterThanOrEqual(1e6);
   await Promise.all(Array.from({ length: 1000 }, (_, i) => cache.set(i, i, { tags: ['x'], ttlMs: Infinity })));
@@ -282,7 +342,7 @@ test('an invalidation is one command, and a mark lives as long as its values', a
     String(server.command('INFO', 'commandstats'))
       .match(/(?<=calls=)[1-9]\d*(?=,usec=)/g)!
       .map(Number),
-  ).toSatisfy((calls: number[]) => Math.max(...calls) <= 2);
+  ).toSatisfy((calls: number[]) => Math.max(...calls) <= 4);
   expect([await cache.get(7), await cache.fetch(8, () => 'new', { tags: ['x'] })]).toEqual([undefined, 'new']);
 });
 
@@ -301,13 +361,11 @@ test('after a failover, copies follow the new master', async () => {
   await using cluster = await startCluster({ groups: 1, replicas: 1 });
   const [a, b] = await two(cluster.url);
   await a.set('k', 1);
-  await b.get('k');
+  for (let i = 0; i < 5; i++) await b.get('k');
   await cluster.kill(1);
   await cluster.settled();
   await a.set('k', 2);
-  await sleep(2 * STALE_MS_MAX);
-  await b.has('other');
-  expect(await b.fetch('k', () => 2)).toBe(2);
+  expect(await b.get('k')).toBe(2);
 });
 
 test('a silent server costs misses, and does not return with a value whose change has failed', async () => {
@@ -316,7 +374,7 @@ test('a silent server costs misses, and does not return with a value whose chang
   await a.set('k', 'old');
   await a.get('k');
   server.delay(60_000);
-  await sleep(STALE_MS_MAX + 5);
+  await sleep(LEASE_MS + 5);
   expect(await a.fetch('k', () => 'loaded')).toBe('loaded');
   await expect(a.set('k', 'new')).rejects.toMatchObject({ name: 'CacheError' });
   server.delay(0);
@@ -330,7 +388,7 @@ test.runIf(rounds(0, 1) > 0)('a waiter of the same process takes over from a loa
   await using server = await startServer();
   const [cache] = await two(server.url);
   await new Promise((begun) => void cache.fetch('k', () => new Promise(begun)));
-  await sleep(2 * STALE_MS_MAX);
+  await sleep(2 * LEASE_MS);
   expect(await cache.fetch('k', () => 'second')).toBe('second');
 });
 
@@ -353,13 +411,12 @@ test('a load that seems dead is joined and not voided, so its result is stored',
 test('an unchanged value is transferred once, however it is read', async () => {
   await using server = await startServer();
   const [a, b] = await two(server.url);
-  await a.set('k', { text: 'v' });
+  server.command('SET', `{c${names - 1}:k}`, 'j:{"text":"v"}');
   const values = await Promise.all(Array.from({ length: 300 }, () => b.fetch('k', () => 'unused')));
-  await sleep(STALE_MS_MAX + 50);
+  await sleep(LEASE_MS + 50);
   expect([new Set(values).size, await b.get('k')]).toEqual([300, { text: 'v' }]);
   expect(String(server.command('INFO', 'commandstats'))).toContain('cmdstat_get:calls=1,');
   await a.set('k', 'new');
-  await sleep(STALE_MS_MAX + 50);
   expect(await b.get('k')).toBe('new');
 });
 
@@ -385,7 +442,73 @@ test('a cache leaves a former master, if its address leads to the new one', asyn
   port = next.port;
   former.command('REPLICAOF', '127.0.0.1', next.port);
   await cache.set('k', 1);
-  expect(next.command('DBSIZE')).toBe(2);
+  expect(next.command('KEYS', '*:k}')).toHaveLength(1);
+});
+
+test('a loader that would wait for itself gets an error', async () => {
+  await using server = await startServer();
+  const [cache] = await two(server.url);
+  const through = (key: string, next: () => Promise<unknown>) => () => cache.fetch(key, next);
+  const own = through('a', () => cache.fetch('a', () => 1));
+  const later = through('b', () => sleep(150).then(through('b', async () => 1)));
+  await Promise.all([own, later].map((fetch) => expect(fetch()).rejects.toThrow('wait for itself')));
+});
+
+test('an expired value does not hide a refusal of the source', async () => {
+  await using server = await startServer();
+  const [cache] = await two(server.url, { ttlMs: 60_000, staleIfErrorMs: 60_000 });
+  const fetch = (error: object, options = {}) =>
+    cache.fetch('k', () => Promise.reject(error), options).catch(() => 'error');
+  await cache.set('k', 'old');
+  await server.advance(61_000);
+  const errors = [{ status: 403 }, { response: { statusCode: 404 } }, { statusCode: 429 }, { status: 503 }];
+  for (const [i, error] of errors.entries()) expect(await fetch(error)).toBe(i < 2 ? 'error' : 'old');
+  expect(await fetch(errors[0], { staleIf: () => true })).toBe('old');
+});
+
+test('a cache follows the clock and the resets of the test kit', async () => {
+  await using server = await startServer({ followFakeTimers: true });
+  vi.useFakeTimers({ toFake: ['Date'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const [cache] = await two(server.url, { ttlMs: 1000, staleIfErrorMs: 60_000 });
+  const empty = server.snapshot();
+  const ends = [
+    () => server.advance(1001),
+    () => vi.advanceTimersByTime(1001),
+    () => server.flush(),
+    () => server.restore(empty),
+  ];
+  for (const end of ends) {
+    await cache.set('k', 1);
+    for (let i = 0; i < 5; i++) expect(await cache.get('k')).toBe(1);
+    await end();
+    expect(await cache.get('k')).toBeUndefined();
+  }
+  const hang = () => new Promise(() => void server.advance(3_600_000));
+  await expect(cache.fetch('k', hang, { loadTimeoutMs: 3_600_000 })).rejects.toMatchObject({ code: 'TIMEOUT' });
+});
+
+test('channels and counts tell hits, misses, stale answers, loads and errors apart', async () => {
+  await using server = await startServer();
+  const cache = await open({ name: 'seen', url: server.url, ttlMs: 1000, staleIfErrorMs: 60_000 });
+  const seen: string[] = [];
+  const note = (message: unknown, channel: string | symbol) =>
+    void ((message as { name: string }).name === 'seen' && seen.push(String(channel).replace(/.*slotcache:/, '')));
+  for (const each of ['hit', 'miss', 'stale', 'error', 'load:start', 'load:error']) {
+    const channel = each.includes(':') ? `tracing:slotcache:${each}` : `slotcache:${each}`;
+    subscribe(channel, note);
+    onTestFinished(() => void unsubscribe(channel, note));
+  }
+  await cache.fetch('k', () => 1, 30_000);
+  await cache.get('k');
+  await server.advance(30_001);
+  await cache.fetch('k', () => Promise.reject(new Error('down')));
+  expect(seen.join(' ')).toBe('miss load:start hit miss load:start load:error stale error');
+  const counts = { hits: 1, staleHits: 1, misses: 2, loads: 2, loadErrors: 1, errors: 1, server: { evictions: 0 } };
+  expect(await cache.stats()).toMatchObject(counts);
+  // After many misses, a fetch takes another way.
+  for (const key of [1, 2, 3, 4, 5, 6, 6, 6]) await cache.fetch(key, () => 1, 60_000);
+  expect(await cache.stats()).toMatchObject({ hits: 3, misses: 8, loads: 8 });
 });
 
 test('an application starts during an outage', async () => {
@@ -393,7 +516,7 @@ test('an application starts during an outage', async () => {
   const [cache] = await two(`redis://127.0.0.1:${port}`, { onError: (error) => errors.push(error) });
   expect([await cache.fetch('k', () => 1), errors[0]]).toMatchObject([1, { code: 'CONNECT_FAILED' }]);
   await using server = await startServer({ port });
-  await until(() => cache.fetch('k', () => 1).then(() => server.command('DBSIZE') === 1));
+  await until(() => cache.fetch('k', () => 1).then(() => (server.command('KEYS', '*:k}') as string[]).length === 1));
 });
 
 test('mistakes are named', async () => {
@@ -406,11 +529,14 @@ test('mistakes are named', async () => {
   await expect(two(`redis://:wrong@127.0.0.1:${port}`)).rejects.toThrow('WRONGPASS');
   const cache = await open({ name: 'a', url });
   await expect(cache.get(undefined as never)).rejects.toThrow('not undefined');
+  await expect(cache.fetch('}slotcache-tags', () => 1)).rejects.toThrow('reserved');
+  expect(() => cache.part('a:b')).toThrow('needs a name');
+  expect(() => cache.part('a', { version: 'a\nb' })).toThrow('one line');
   await expect(cache.set('k', 1, { ttlMs: 0 })).rejects.toThrow('above 0');
   for (const tags of ['x', [7], null])
     await expect(cache.set('k', 1, { tags } as never)).rejects.toThrow('array of strings');
   await expect(cache.invalidate(undefined as never)).rejects.toThrow('array of strings');
-  for (const bytes of ['of another program', 't:', 't:\n', `t:${'0'.repeat(23)}[1]\nj1`]) {
+  for (const bytes of ['of another program', 't:', 'n:', 'n:1', 't:\n', `t:${'0'.repeat(23)}[1]\nj1`]) {
     server.command('SET', '{a:k}', bytes);
     expect([await cache.get('k'), await cache.fetch('k', () => 1)]).toEqual([undefined, 1]);
     await cache.delete('k');

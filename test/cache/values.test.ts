@@ -102,7 +102,7 @@ test('copies stay within their bound, keep the hot ones, and are not filled afte
   const value = storedOf('v'.repeat(1000));
   for (let i = 0; i < 1000; i++) {
     near.fill(`${i}`, near.reserve(`${i}`), value, 0);
-    expect([near.get('0', 0), near.bytes <= 100_000]).toEqual([value, true]);
+    expect([near.get('0', 0)?.value, near.bytes <= 100_000]).toEqual([value, true]);
   }
   const entry = near.reserve('late');
   near.drop('late');

@@ -12,7 +12,7 @@
  * A load without a value leaves its *outcome* in a key that those who wait have made. Otherwise they would load one after another.
  */
 import { randomUUID } from 'node:crypto';
-import { CacheError, realTimers } from '../../base';
+import { CacheError, realClock, realTimers } from '../../base';
 import type { CommandArgument, Reply } from '../../resp';
 import { leaseOf } from './leases';
 
@@ -58,10 +58,14 @@ const POLLS_PER_EXPIRY = 10;
 /** An expired value is known by its beginning, which has the time of its expiry and the stamp of its tags. */
 const HEAD_BYTES = 40;
 const REMOVE_EXPIRED = `if ARGV[2] ~= '' and redis.call('GETRANGE', KEYS[1], 0, ${HEAD_BYTES - 1}) == ARGV[2] then redis.call('DEL', KEYS[1]) end`;
-const STORE_SCRIPT = `if redis.call('GET', KEYS[2]) == ARGV[1] then ${REMOVE_EXPIRED} redis.call('SET', KEYS[1], unpack(ARGV, 3)) redis.call('DEL', KEYS[2]) end`;
+const STORE_SCRIPT = `if redis.call('GET', KEYS[2]) == ARGV[1] then ${REMOVE_EXPIRED} redis.call('SET', KEYS[1], unpack(ARGV, 3)) return redis.call('DEL', KEYS[2]) end`;
 const GONE_SCRIPT = `if redis.call('GET', KEYS[2]) == ARGV[1] then ${REMOVE_EXPIRED} end`;
 
 export class Miss {
+  /** No write that had ended before this monotonic time is newer than the result. */
+  currentAtMs = -Infinity;
+  /** Whether the first request has found the value. */
+  wasStored = false;
   private token: string = randomUUID();
   private readonly lease: Buffer;
   private readonly leaseMs: number;
@@ -93,9 +97,16 @@ export class Miss {
     let awaited = '';
     for (let polls = 0; ; polls++) {
       if (this.options.isOverdue()) throw new CacheError('TIMEOUT', 'another load of this key takes too long');
+      const askedMs = realClock.monotonicMs();
       const taking = send('SET', lease, token, 'NX', 'PX', this.leaseMs).catch(ignoreOutage);
       const early = this.options.isOneSlot ? this.readAgain() : null;
-      const [taken] = await Promise.all([taking, early]);
+      const [taken, found] = await Promise.all([taking, early]);
+      if (Buffer.isBuffer(found)) {
+        this.wasStored = polls === 0;
+        this.currentAtMs = askedMs;
+        // A lease that was taken must be ended first.
+        if (taken == null) return found;
+      }
       // A full or unreachable group cannot store anything, but the client can still have its value.
       if (taken === undefined) return this.load();
       if (taken === null && this.options.neverWaits) return null;
@@ -104,6 +115,7 @@ export class Miss {
       const outcome = awaited === '' || holder === awaited ? null : await this.outcomeOf(awaited);
       if (outcome === ABSENT && holder === token) await send('DEL', lease).catch(ignoreOutage);
       if (outcome === ABSENT) return null;
+      if (holder !== '') this.currentAtMs = askedMs;
       // An error cannot be passed on as it is, so each process that has waited now gets its own.
       if (outcome === FAILED && holder !== token && holder !== '' && !this.loads.has(holder))
         return this.loadBeside(holder, true);
@@ -117,8 +129,10 @@ export class Miss {
       if (holder !== '' && (isNews || polls % POLLS_PER_EXPIRY === 0))
         await send('SET', this.outcomeKeyOf(awaited), '', 'NX', 'PX', OUTCOME_MS).catch(ignoreOutage);
       await new Promise<void>((resolve) => realTimers.after(POLL_MS, resolve, true));
+      const polledMs = realClock.monotonicMs();
       const stored = await this.unlessExpired(await send('GET', key).catch(ignoreOutage));
       if (stored != null) {
+        this.currentAtMs = polledMs;
         await send('DEL', this.outcomeKeyOf(awaited)).catch(ignore);
         return stored;
       }
@@ -186,7 +200,11 @@ export class Miss {
     const loading = this.loadAndStore(early).finally(async () => {
       stopRenewing();
       const mayEnd = !this.isLeaseEnded && !(this.isGuest && this.outcome === FAILED);
-      if (mayEnd && (await this.holder().catch(ignore)) === token) await this.endLease().catch(ignore);
+      const askedMs = realClock.monotonicMs();
+      if (mayEnd && (await this.holder().catch(ignore)) === token) {
+        if (this.outcome === ABSENT) this.currentAtMs = askedMs;
+        await this.endLease().catch(ignore);
+      }
       if (this.hasInvited) await send('DEL', this.vacancyOf(token)).catch(ignore);
       end();
     });
@@ -236,8 +254,11 @@ export class Miss {
     if (value === null) return null;
     const expiry = options.ttlMs === undefined ? [] : ['PX', options.ttlMs];
     if (options.isOneSlot) {
+      const sentMs = realClock.monotonicMs();
       const storing = send('EVAL', STORE_SCRIPT, 2, key, this.lease, token, this.expiredHead, value, 'NX', ...expiry);
-      this.isLeaseEnded = (await storing.catch(ignoreOutage)) !== undefined;
+      const wasHeld = await storing.catch(ignoreOutage);
+      this.isLeaseEnded = wasHeld !== undefined;
+      if (wasHeld === 1) this.currentAtMs = sentMs;
       return value;
     }
     if ((await this.holder()) !== token) return value;

@@ -4,10 +4,9 @@
 import { rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
-import { STALE_MS_MAX } from '../../../src/cache/link';
 import { Child } from '../../harness/child';
 import { freePort } from '../../harness/ports';
-import { sleep, until } from '../../harness/until';
+import { until } from '../../harness/until';
 import { emptyProject, install, pack, run } from './project';
 
 const PACKAGES = [
@@ -69,6 +68,5 @@ test('two instances share responses, values and invalidations', async () => {
   expect([await loaderOf(a, '/page'), await loaderOf(a, '/users/7')]).toEqual([a, a]);
   expect([await loaderOf(b, '/users/7'), await loaderOf(b, '/page')]).toEqual([a, a]);
   await ask(a, '/users', 'DELETE');
-  await sleep(STALE_MS_MAX);
   expect([await loaderOf(b, '/users/7'), await loaderOf(a, '/users/7')]).toEqual([b, b]);
 });

@@ -8,7 +8,6 @@ import type { AddressInfo } from 'node:net';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startCluster } from 'slotcache/testing';
-import { STALE_MS_MAX } from '../../../src/cache/link';
 import { serversIn } from '../../cache/local';
 import { Child } from '../../harness/child';
 import { freePort } from '../../harness/ports';
@@ -73,7 +72,7 @@ describe.each([
   }
 
   /** Next.js stores and revalidates after it has answered. */
-  const settle = () => sleep(10 * STALE_MS_MAX);
+  const settle = () => sleep(1000);
   const revalidate = (i: number, what: object) =>
     fetch(urlOf(i, '/revalidate'), { method: 'POST', body: JSON.stringify(what) }).then(settle);
 
