@@ -56,7 +56,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'nodes/server/embedded': 'cache',
   'nodes/server/persistence': 'append-only failures load-room redis',
   'nodes/server/scripts': 'managed',
-  operations: 'dumps',
+  operations: 'clients dumps',
   'package/built': 'kill platform',
   'package/examples': 'examples',
   'parts/replication': 'matrix redis-cli',

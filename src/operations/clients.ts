@@ -6,7 +6,7 @@
  */
 import { decodeUtf8, groupBy, sum } from '../base';
 import { hostIn } from '../commands';
-import { directPortsOf } from '../parts/views';
+import { hasDirectClients } from '../parts/views';
 import type { ClusterView } from '../slots';
 import type { ConfigClient } from './control/client';
 
@@ -93,12 +93,10 @@ export function groupClients(clients: readonly ConnectedClient[]) {
   }).sort((a, b) => b.connections - a.connections);
 }
 
-function dataEntrancesOf({ groups, rules }: ClusterView): Entrance[] {
-  const way = rules.hasClusterClients ? 'cluster' : 'direct';
-  const members = groups.flatMap((group) => (group.engine === 'slotcache' ? group.members : []));
-  return members
-    .filter((member) => way === 'cluster' || directPortsOf(member) !== null)
-    .map(({ id }) => ({ way, node: id }));
+function dataEntrancesOf(view: ClusterView): Entrance[] {
+  const way = view.rules.hasClusterClients ? 'cluster' : 'direct';
+  const groups = hasDirectClients(view) ? view.groups.filter(({ engine }) => engine === 'slotcache') : [];
+  return groups.flatMap(({ members }) => members.map(({ id }) => ({ way, node: id })));
 }
 
 async function atEach(
@@ -120,7 +118,8 @@ function clientsIn(list: string, entrance: Entrance): ConnectedClient[] {
     const fields = new Map(Array.from(line.matchAll(/([^ =]+)=([^ ]*)/g), ([, name, value]) => [name, value]));
     const text = (name: string): string => decodeUtf8(fields.get(name) ?? '');
     const isAsking = text('cmd') === 'client|list' && text('idle') === '0';
-    if (!fields.has('id') || isAsking) return [];
+    const isOtherProxy = text('cmd') === 'proxy|card';
+    if (!fields.has('id') || isAsking || isOtherProxy) return [];
     return {
       ...entrance,
       id: Number(text('id')),

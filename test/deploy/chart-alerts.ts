@@ -8,6 +8,8 @@ const METRIC_OF_PODS = /^(up$|redis_|process_|slotcache_(server|proxy|config)_)/
 const COMPONENT_OF_PLATFORM = /component="(agent|balancer|mirror)"|slotcache-admin|_dualwrite_|label_replace/;
 /** The `instance` of a pod is not the address that findings name, so its rules are those for a cluster without findings. */
 const WITH_FINDINGS = /^.* or \((.*)\) unless on \(cluster\) slotcache_config_problems\)?/;
+/** An `or` that is not within the innermost parentheses. */
+const ALTERNATIVES = / or (?![^(]*\))/;
 
 /** The platform places its nodes itself, but Kubernetes only prefers to spread them. */
 const ON_ONE_MACHINE: Rule = {
@@ -32,7 +34,11 @@ const PANELS_OF_PODS = Object.entries(PANELS)
 export const CHART_DASHBOARD = dashboardOf(Object.fromEntries(PANELS_OF_PODS), []);
 
 export const CHART_RULES: readonly Rule[] = [...RULES, outageRule(''), ON_ONE_MACHINE].flatMap((rule) => {
-  const alternatives = rule.expr.replace(WITH_FINDINGS, '$1').split(' or ').filter(worksOnPods).map(limitedToRelease);
+  const alternatives = rule.expr
+    .replace(WITH_FINDINGS, '$1')
+    .split(ALTERNATIVES)
+    .filter(worksOnPods)
+    .map(limitedToRelease);
   if (alternatives.length === 0) return [];
   // No admin mutes these during a rolling update, so they wait until a pod has had time to return.
   const isTooEager = rule.isCausedByTasks && /Down$|NoTolerance$/.test(rule.name);

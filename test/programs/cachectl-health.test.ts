@@ -113,10 +113,17 @@ test('a missing password is named', async () => {
 });
 
 describe('top', () => {
-  function cluster(runIdAt: (second: number) => string): Script {
+  const rates = { requests: 9, writes: 0, bytes: 90, writtenBytes: 0, samples: 9 };
+  const keys = [{ name: 'hot\x1b', database: 0, user: 'u\x1b', client: 'c\x1b', ...rates }];
+  const report = { requests: 9, users: [], clients: [], commands: [], prefixes: [], keys, senders: [] };
+  const slow = [{ 'at-ms': 1, 'duration-us': 20_000, command: 'SORT big\x1b', address: 'b:2', name: 'job' }];
+  const LOAD = [{ node: 'a:1', report: JSON.stringify(report), slow }];
+
+  function cluster(runIdAt: (second: number) => string, load: ReturnType<Script> = LOAD): Script {
     let second = 0;
     return ([name]) => {
       if (name === 'STATUS') return { verdict: 'failing', problems: [DOWN] };
+      if (name === 'LOAD') return load;
       second++;
       const counters = {
         'run-id': runIdAt(second),
@@ -132,10 +139,7 @@ describe('top', () => {
         'lag-bytes': 0,
         'round-trip-us': 250,
       };
-      const slow = { 'at-ms': 1, 'duration-us': 20_000, command: 'sort', key: 'big' };
-      return [
-        { group: 1, master: 'a:1', counters, 'hot-keys': [{ key: 'hot\x1b', requests: 9 }], 'slow-commands': [slow] },
-      ];
+      return [{ group: 1, master: 'a:1', counters }];
     };
   }
   const steady = () => cluster(() => 'a');
@@ -152,8 +156,16 @@ describe('top', () => {
 
   test('shows findings, hot keys and slow commands as text', async () => {
     const { stdout } = await run(steady(), 'top --interval 0.1 --once', TERMINAL);
-    expect(stdout).toMatch(/^verdict {2}failing\n[^]*It is gone[^]*a:1 +500 [^]*HOT-KEY[^]*hot[^]*sort big\n$/);
+    expect(stdout).toMatch(/^verdict {2}failing\n[^]*It is gone[^]*a:1 +500 [^]*hot key +hot[^]*SORT big.* job /);
     expect(stdout).not.toContain('\x1b');
+  });
+
+  test('shows the groups of a cluster whose config servers do not know the load', async () => {
+    const { stdout } = await run(
+      cluster(() => 'a', new Error('ERR unknown command')),
+      'top --interval 0.1',
+    );
+    expect(stdout).toMatch(/a:1 +500 [^]*until its config servers are upgraded/);
   });
 
   test('refuses an interval that is no number', async () => {

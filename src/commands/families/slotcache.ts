@@ -168,6 +168,15 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(1)',
   },
+  'SLOTCACHE LOAD': {
+    usage: '',
+    flags: 'admin noscript no_multi loading stale skip_slowlog',
+    reply: 'bulk',
+    does: 'Estimates the load of the applications that have come without a proxy, as JSON.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(1)',
+  },
   'SLOTCACHE MESSAGE': {
     usage: '<CHANNEL | SHARD> <DIRECT | ALL> name message',
     flags: 'admin noscript no_multi loading stale fast no_auth allow_busy',
@@ -185,6 +194,15 @@ export const SLOTCACHE_COMMANDS = {
     since: '7.2.0',
     notInRedis: true,
     cost: 'O(N) in the clients',
+  },
+  'SLOTCACHE MONITOR': {
+    usage: '',
+    flags: 'admin noscript no_multi loading stale',
+    reply: 'OK',
+    does: 'Like MONITOR, for the applications that have come without a proxy. Each line is a push.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(1)',
   },
   'SLOTCACHE NUMBER': {
     usage: '',

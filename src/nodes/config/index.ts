@@ -54,6 +54,7 @@ export type {
   ShapeReply,
   StatusReply,
   StrayRow,
+  LoadReplyRow,
   TopRow,
   UserListReply,
 } from './api/reply-types';

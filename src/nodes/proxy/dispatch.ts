@@ -52,6 +52,8 @@ export class Dispatch {
   /** The hooks of a custom gateway. `review` must be called after a change. */
   hooks: CommandHooks | null = null;
   readonly placement: Placement;
+  /** For a sample of the current command: the server that has got it, or the size of its reply as far as that is known. */
+  replySource: Backend | number = 0;
   /** No feature is in use that looks at every command. */
   private isPlain = true;
   private readonly call: LocalCall;
@@ -93,7 +95,7 @@ export class Dispatch {
   }
 
   perform(session: Session, command: ReceivedCommand): void {
-    const { backends, lanes, route, statistics } = this.node;
+    const { backends, lanes, load, route, statistics } = this.node;
     const decision = route.plan(command, session.database);
     if (lanes.separatesReaders && decision < WRONG_ARITY && !session.flow.chooseLane(route.spec, command)) return;
     if (
@@ -111,15 +113,16 @@ export class Dispatch {
     if (session.parkedCommand !== null) return;
     statistics.ran(route.spec.id);
     statistics.slotRequests[route.slot]++;
+    if (--load.countdown <= 0) this.sample(session, route.spec, command);
   }
 
   /** Sends a command whose keys are in the slot of the route. */
   forward(session: Session, backend: Backend | null, command = session.command): void {
-    const { hotKeys, route } = this.node;
+    const { route } = this.node;
     session.forward(backend, command);
+    this.replySource = backend ?? 0;
     if (backend === null || session.parkedCommand !== null) return;
     if ((route.spec.flags & FLAG_READONLY) === 0) session.writtenGroups.add(backend.group.id);
-    if (--hotKeys.countdown <= 0) hotKeys.sample(session, route.spec, backend, command);
     if (DELETES_KEYS[route.spec.id]) countDeletedKeys(this.node, backend, session, command.argc - 1);
   }
 
@@ -138,7 +141,8 @@ export class Dispatch {
   }
 
   private performInFull(session: Session, decision: number): void {
-    const { clientPause, route, statistics, tracing } = this.node;
+    const { clientPause, load, route, statistics, tracing } = this.node;
+    this.replySource = 0;
     if (session.transaction?.rest != null) return session.transaction.rest.proceed();
     if (session.role === 'replica' && decision < WRONG_ARITY && isWritingScript(route.spec))
       return this.perform(session, readOnlyCall(route.spec, session.command));
@@ -165,6 +169,7 @@ export class Dispatch {
     if (refusal !== null && decision <= WRONG_ARITY) statistics.rejectedCalls[spec.id]++;
     if (refusal !== null) return;
     statistics.ran(spec.id);
+    if (--load.countdown <= 0) this.sample(session, spec, command);
     this.countSlots(spec, command, decision, session.database);
     if (reply.errors !== errors) {
       statistics.failedCalls[spec.id]++;
@@ -174,6 +179,14 @@ export class Dispatch {
     if (session.tracker !== null) tracing.tracking.afterCommand(session, spec);
     if (session.tracker !== null && !session.hasTask) tracing.tracking.afterReply(session);
     if (tracing.monitors.isAny) tracing.monitors.show(session, spec, command);
+  }
+
+  private sample(session: Session, spec: CommandSpec, command: ReceivedCommand): void {
+    const { replySource } = this;
+    const sample = this.node.load.sample(session.actsFor ?? session, session.database, spec, command);
+    if (sample === null) return;
+    if (typeof replySource === 'number') sample.replyBytes = replySource;
+    else replySource.measureReply(sample);
   }
 
   private countSlots(spec: CommandSpec, args: CommandArguments, decision: number, database: number): void {

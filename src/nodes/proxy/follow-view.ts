@@ -33,6 +33,7 @@ export function followView(node: ProxyNode, whole: ClusterView, before: ClusterV
   node.sideLinks.follow(view, before);
   node.broker.follow();
   node.tracing.tracking.broadcastLinks.follow();
+  node.tracing.monitors.viewChanged();
   node.localCache.clear();
   if (!isFailpointOn('dispatch-ignores-view')) node.dispatch.review();
   node.fence.release();

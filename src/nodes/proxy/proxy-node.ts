@@ -10,6 +10,7 @@
  */
 import { EventEmitter } from 'eventemitter3';
 import { AccessControl, Users } from '../../parts/acl';
+import { LOAD_TICK_MS, LoadSampler } from '../../parts/sessions';
 import { assert, CacheError, Output, ProcessGauge, warnAuthor, type World } from '../../base';
 import { commands, type CommandSpec } from '../../commands';
 import { RATE_SAMPLE_EVERY_MS } from '../../parts/metrics';
@@ -57,8 +58,7 @@ import { ProxyMemory } from './proxy-memory';
 import { Broker } from './pushes/broker';
 import { Monitors } from './pushes/monitors';
 import { Tracking } from './pushes/tracking';
-import { HOT_WINDOW_MS, HotKeys } from './reads/hot-keys';
-import { LocalCache } from './reads/local-cache';
+import { CHOOSE_EVERY_MS, LocalCache, SAMPLES_PER_SECOND_MAX } from './reads/local-cache';
 import { Replicas } from './reads/replicas';
 import { SelfCheck } from './reports/self-check';
 import { SlowLog } from './reports/slow-log';
@@ -140,7 +140,7 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
   readonly scripts = new ScriptCache();
   readonly common: CommonStore;
   readonly users: Users;
-  readonly hotKeys: HotKeys;
+  readonly load: LoadSampler;
   readonly tracing: {
     readonly monitors: Monitors;
     readonly slowLog: SlowLog;
@@ -213,7 +213,7 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
     this.passwordsAtStart = outgoingPasswordsOf(settings.values);
     settings.guard('admin-user', (isOn) => (isOn || !this.hasAdminUser ? null : 'turning it off needs a restart'));
     settings.onChange('admin-user', () => this.users.applyPasswords());
-    this.hotKeys = new HotKeys(this);
+    this.load = new LoadSampler(world.clock, SAMPLES_PER_SECOND_MAX);
     this.tracing = { monitors: new Monitors(this), slowLog: new SlowLog(this), tracking: new Tracking(this) };
     settings.guard('workers', (count) =>
       (count === 0) === (this.workers.channel === null) ? null : 'a change from or to 0 needs a restart',
@@ -333,6 +333,7 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
     for (const session of this.sessions.values()) session.kill();
     this.broker.upstream.setWanted(false);
     this.tracing.tracking.broadcastLinks.setWanted(false);
+    this.tracing.monitors.links.setWanted(false);
     this.fixedModes.stop();
     this.replicas.stop();
     this.external.stop();
@@ -515,10 +516,8 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
       timers.every(CHECK_EVERY_MS, () => this.checkTimeouts(clock.monotonicMs())),
       timers.every(SIBLINGS_EVERY_MS, () => this.siblings.refresh()),
       timers.every(REPORT_EVERY_MS, () => this.selfCheck.tick()),
-      timers.every(HOT_WINDOW_MS, () => {
-        this.hotKeys.rotate();
-        this.localCache.choose();
-      }),
+      timers.every(LOAD_TICK_MS, () => this.load.tick()),
+      timers.every(CHOOSE_EVERY_MS, () => this.localCache.choose()),
       timers.every(RATE_SAMPLE_EVERY_MS, () => this.statistics.sampleRates(clock.monotonicMs())),
     );
   }

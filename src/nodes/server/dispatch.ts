@@ -49,6 +49,7 @@ import {
 import { limitIn } from '../../parts/tenants';
 import { MONITOR_CLIENT_NAME } from '../../parts/views';
 import { notingLibraries } from './control/local-overrides';
+import { isDirectClient } from './control/rights';
 import type { DataNode } from './data-node';
 import { topologyRefusalOf } from './cluster-clients/handlers';
 import { KEYSPACE_OF_REPLICA, RULES_CHANGED } from './error-replies';
@@ -78,12 +79,14 @@ export class Dispatch {
   private readonly handlerOf: (NodeHandler | null)[];
   private readonly compression: DataNode['keyspace']['compression'];
   private readonly nowMs: () => number;
+  private readonly load: DataNode['tracing']['load'];
 
   constructor(private readonly node: DataNode) {
     const renames = node.settings.values['rename-command'];
     this.renames = renames.length === 0 ? null : new RenamedCommands(renames, node.controlPlane !== null);
     this.call = new NodeCall(node);
     this.compression = node.keyspace.compression;
+    this.load = node.tracing.load;
     this.nowMs = node.world.clock.monotonicMs;
     this.handlerOf = commands.all.map((spec) => handlerFor(spec));
   }
@@ -155,6 +158,7 @@ export class Dispatch {
   execute(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
     const { node } = this;
     const { transaction } = session;
+    if (session.isApplication && --this.load.countdown <= 0) return this.executeSampled(session, spec, args);
     if (this.renames !== null) args = this.renames.original(args) ?? args;
     if ((spec.flags & FLAG_PROTECTED) !== 0 && !this.mayDebug(session)) {
       this.reject(session, spec, DEBUG_NOT_ALLOWED);
@@ -215,6 +219,18 @@ export class Dispatch {
     }
     this.perform(session, spec, handler, args);
     if (node.blocking.isAnyReady && !node.suspension.isActive) this.serveBlocked();
+  }
+
+  private executeSampled(session: Session, spec: CommandSpec, args: ReceivedCommand): void {
+    const { load, node } = this;
+    const { database, repliedBytes } = session;
+    const isCounted = node.controlPlane === null || isDirectClient(node, session);
+    const sample = isCounted ? load.sample(session, database.index, spec, args) : null;
+    if (!isCounted) load.skip();
+    // The next call decrements it again for the same command.
+    load.countdown++;
+    this.execute(session, spec, args);
+    if (sample !== null) sample.replyBytes = Math.max(0, session.repliedBytes - repliedBytes);
   }
 
   /** A replica names its master instead of refusing a write, as in Valkey. */

@@ -61,6 +61,9 @@ const RENAMED: { readonly [Name in ShortName<'redis_'>]?: string } = {
   total_system_memory_bytes: 'total_system_memory',
 };
 
+/** In requests per second. It is the default of `hot-key-rate` at a proxy. */
+const HOT_KEY_RATE = 1000;
+
 const INSTANCE_LABELS = `role redis_version redis_build_id redis_mode os maxmemory_policy tcp_port run_id process_id
   master_replid`.split(/\s+/);
 
@@ -137,6 +140,9 @@ function* labelledSamples({
   yield ['redis_slowlog_length', tracing.slowLog.entries.size];
   yield ['redis_slowlog_last_id', tracing.slowLog.last(1)[0]?.id ?? 0];
   yield ['slotcache_server_longest_turn_seconds', statistics.longestTurnMs / 1000];
+  yield ['slotcache_server_stalled_seconds_total', statistics.stalledMs / 1000];
+  for (const [key, rate] of tracing.load.hotKeyRates(HOT_KEY_RATE, false))
+    yield ['slotcache_server_hot_key_qps', rate, { key }];
   yield ['slotcache_server_script_refused_calls_total', moves?.scriptKeys.refusals ?? 0];
   yield ['slotcache_server_direct_commands_total', (clusterClients ?? directPort)?.commandCount ?? 0];
   yield ['slotcache_server_key_drops_total', deletions.sharpDrops];

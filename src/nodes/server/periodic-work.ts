@@ -8,6 +8,7 @@
  * next tick instead. While memory is tight, slices follow each other without a pause.
  */
 import { RATE_SAMPLE_EVERY_MS } from '../../parts/metrics';
+import { LOAD_TICK_MS } from '../../parts/sessions';
 import { ExpiryCycle } from '../../storage';
 import { Stream } from '../../values';
 import type { DataNode } from './data-node';
@@ -53,6 +54,7 @@ export class PeriodicWork {
       timers.every(EVICT_CLIENTS_EVERY_MS, () => this.limitClients()),
       timers.every(CHECK_SESSIONS_EVERY_MS, () => this.checkSessions()),
       timers.every(TRIM_EVERY_MS, () => this.returnMemory()),
+      timers.every(LOAD_TICK_MS, () => node.tracing.load.tick()),
       timers.every(COUNT_KEYS_EVERY_MS, () => node.deletions.tick()),
     );
   }

@@ -9,6 +9,7 @@ export type Word = string | number;
 export interface Reads {
   STATUS(): config.StatusReply;
   TOP(): config.TopRow[];
+  LOAD(): config.LoadReplyRow[];
   SETTINGS(): Readonly<Record<string, number>>;
   EVENTS(count: number): config.EventRow[];
   'COMMON AWAIT'(): number;

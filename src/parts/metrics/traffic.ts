@@ -9,6 +9,8 @@ import { storeAsDoubles } from '../../base';
 import { ErrorCounts } from './error-counts';
 import { Rate } from './rate';
 
+const STALL_MS = 50;
+
 export class TrafficStatistics {
   /** Calls by command id. */
   readonly calls: Float64Array;
@@ -33,6 +35,8 @@ export class TrafficStatistics {
   busyMs = 0;
   /** The duration of the longest turn, in ms. */
   longestTurnMs = 0;
+  /** The time in which a command that arrived would have waited for more than STALL_MS. */
+  stalledMs = 0;
 
   readonly commandRate = new Rate();
   readonly inputRate = new Rate();
@@ -55,6 +59,7 @@ export class TrafficStatistics {
   sawTurn(durationMs: number): void {
     this.turns++;
     this.busyMs += durationMs;
+    if (durationMs > STALL_MS) this.stalledMs += durationMs - STALL_MS;
     if (durationMs > this.longestTurnMs) this.longestTurnMs = durationMs;
   }
 
@@ -85,6 +90,7 @@ export class TrafficStatistics {
     this.turns = 0;
     this.busyMs = 0;
     this.longestTurnMs = 0;
+    this.stalledMs = 0;
     for (const rate of [this.commandRate, this.inputRate, this.outputRate, this.turnRate, this.busyRate]) rate.reset();
   }
 }

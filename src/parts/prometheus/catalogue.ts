@@ -114,6 +114,8 @@ export const CATALOGUE = {
       'factor',
     ),
     longest_turn_seconds: gauge('seconds', 'The longest iteration of the event loop so far.'),
+    stalled_seconds_total: counter('seconds', 'The time in which a new command would have waited for over 50 ms.'),
+    hot_key_qps: gauge('per second', 'Requests without a proxy for a key with over 1,000, by its CRC-32.', 'key'),
     disk_free_bytes: gauge('bytes', 'The room that is left on the disk of a node that keeps files.'),
     disk_size_bytes: gauge('bytes', 'The size of that disk.'),
     compressed_keys: gauge('count', 'Keys whose values are compressed.'),

@@ -1,5 +1,5 @@
 /**
- * sessions: what data nodes and proxies both keep about their clients: subscriptions, tracked keys and slow commands.
+ * sessions: what data nodes and proxies both keep about their clients: subscriptions, tracked keys, their load and slow commands.
  */
 export {
   channelsFrom,
@@ -26,6 +26,16 @@ export {
   UNBLOCKED,
   WATCH_INSIDE_MULTI,
 } from './errors';
+export { largestRows, LOAD_REPORT, loadReportOf, type LoadReport } from './load-report';
+export {
+  HOT_KEY_BYTES_MAX,
+  HOT_SAMPLES_MIN,
+  LOAD_TICK_MS,
+  LoadSampler,
+  mergeRows,
+  type LoadRow,
+  type Sample,
+} from './load-sampler';
 export { monitorLine, REDACTED, secretPositions } from './shown-words';
 export { replySlowEntries, SlowCommands, slowEntryCount, type SlowEntry, type StartedCommand } from './slow-commands';
 export { TrackingTable, type Tracker } from './tracking-table';

@@ -6,6 +6,7 @@
  */
 import type { Setting, Settings, World } from '../../base';
 import {
+  FLAG_FAST,
   replyBulks,
   unknownSubcommandOrArity,
   type CallSession,
@@ -26,6 +27,10 @@ export interface StartedCommand {
   readonly words: readonly string[];
   readonly address: string;
   readonly clientName: string;
+  /** Null if the client is a daemon, which sends the commands of others. */
+  readonly user: string | null;
+  /** Whether the cost of the command does not depend on the data. */
+  readonly isFast: boolean;
   readonly startMs: number;
 }
 
@@ -64,7 +69,9 @@ export class SlowCommands<Command extends StartedCommand = StartedCommand> {
 
   protected describe(session: CallSession, spec: CommandSpec, args: CommandArguments, startMs: number): StartedCommand {
     const words = shownWords(spec, args, LIMITS, this.node.settings);
-    return { words, address: session.connection.remoteAddress, clientName: session.name, startMs };
+    const { connection, name: clientName, user } = session;
+    const isFast = (spec.flags & FLAG_FAST) !== 0;
+    return { words, address: connection.remoteAddress, clientName, user: user?.name ?? null, isFast, startMs };
   }
 
   protected add(command: Command, endMs: number): void {

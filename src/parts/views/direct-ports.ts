@@ -91,6 +91,11 @@ export function hasDirectPorts({ groups }: ClusterView): boolean {
   return groups.some(({ members }) => members.some((member) => directPortsOf(member) !== null));
 }
 
+/** Whether clients may come to the data nodes without a proxy, in either way. */
+export function hasDirectClients(view: ClusterView): boolean {
+  return view.rules.hasClusterClients || hasDirectPorts(view);
+}
+
 /** The master name that leads to the data nodes, for a name that leads to a proxy. */
 export function directNameOf(name: string): string {
   return `${name}-direct`;

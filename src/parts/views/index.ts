@@ -100,6 +100,7 @@ export {
   directGroupOf,
   directNameOf,
   directPortsOf,
+  hasDirectClients,
   hasDirectPorts,
   type DirectPorts,
 } from './direct-ports';

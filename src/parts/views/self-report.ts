@@ -50,8 +50,10 @@ const SELF_REPORT = v.object({
   refusal: TEXT,
   /** When its certificate ends, if that is soon; else ''. */
   certificateEnd: TEXT,
-  /** A proxy lists these only while the leader asks for them. The text of a key has one character for each byte. */
-  hotKeys: firstOf(v.object({ key: v.string(), group: v.number(), requests: v.number() })),
+  /** The load of a proxy's clients, only while the leader asks for it; see parts/sessions/load-report.ts. */
+  load: v.exactOptional(v.string()),
+  /** It is always empty. A leader of version 0.5.0 refuses a report without it. */
+  hotKeys: v.exactOptional(v.array(v.object({}))),
   settingFault: v.exactOptional(SETTING_FAULT),
   /** The version of the newest setting of the cluster that a proxy has applied or refused. */
   settingsVersion: v.exactOptional(v.number()),
@@ -71,7 +73,7 @@ export const NOTHING_TO_REPORT: SelfReport = {
 };
 
 /** The bits of the leader's answer. `isOutdone`: this proxy cannot reach masters that are at work, and should get no clients. */
-export const REPORT_ANSWER = { isOutdone: 1, wantsHotKeys: 2 } as const;
+export const REPORT_ANSWER = { isOutdone: 1, wantsLoad: 4 } as const;
 
 /** Returns null if the text is not a report. */
 export function readSelfReport(text: string): SelfReport | null {

@@ -340,7 +340,7 @@ function routeOf(common: CommonOptions, calling: CallerOptions): ConfigClient['s
   if (!cluster) return (words, retry) => Caller.send(calling, words, retry);
   const call = adminClient(adminOptions(common, calling.timeoutMs / 1000));
   return async (words, retry) => {
-    const isPublic = retry === 'always' && !['USER', 'VIEW', 'TOP'].includes(words[0]);
+    const isPublic = retry === 'always' && !['USER', 'VIEW', 'LOAD'].includes(words[0]);
     const answer = isPublic
       ? call('GET /clusters/{cluster}/control', { cluster, words: JSON.stringify(words) })
       : call('POST /clusters/{cluster}/control', { cluster, words: [...words] });

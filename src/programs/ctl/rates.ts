@@ -6,7 +6,7 @@ import type { TopRow } from '../../nodes/config';
 export type Rates = ReturnType<typeof ratesOf>;
 
 /** A figure is null if the master does not answer, has changed since `before`, or has had nothing to measure. */
-export function ratesOf({ counters: now, group, master, ...lists }: TopRow, before: readonly TopRow[]) {
+export function ratesOf({ counters: now, group, master }: TopRow, before: readonly TopRow[]) {
   const then = before.find(({ counters }) => counters !== null && counters['run-id'] === now?.['run-id'])?.counters;
   type Counter = 'at-us' | 'requests' | 'command-us' | 'hits' | 'misses' | 'evictions' | 'compression-us';
   const rise = (name: Counter): number => {
@@ -31,6 +31,5 @@ export function ratesOf({ counters: now, group, master, ...lists }: TopRow, befo
     'lag-bytes': now?.['lag-bytes'] ?? null,
     'command-ms': ratio(rise('command-us') / 1000, rise('requests')),
     'round-trip-ms': ratio(now?.['round-trip-us'] ?? NaN, 1000),
-    ...lists,
   };
 }

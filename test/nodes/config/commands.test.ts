@@ -336,6 +336,7 @@ describe('the commands', () => {
         "ONCE request-id command [argument ...]",
         "STATUS",
         "TOP",
+        "LOAD",
         "HELP",
       ]
     `);

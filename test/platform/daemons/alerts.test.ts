@@ -75,6 +75,8 @@ async function unmatched(prometheus: string, sinceMs: number): Promise<string[]>
   const onlyOfRealHosts = ofRealHosts.filter((name) => !data.some((labels) => labels['__name__'] === name));
   // The proxies have had another error than those that the rule selects.
   const series: Labels[] = data.map((labels) => ({ ...labels, ...('err' in labels && { err: 'CLUSTERDOWN' }) }));
+  // All clients have come through a proxy.
+  series.push({ __name__: 'slotcache_server_hot_key_qps' });
   // No server has been unfit.
   const states = data.filter((labels) => labels['__name__'] === 'slotcache_config_node_state' && 'state' in labels);
   series.push(...states.map((labels) => ({ ...labels, state: 'no-lease' })));

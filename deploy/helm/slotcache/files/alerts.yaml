@@ -30,6 +30,13 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.pod }} logs more than one slow command per second."
+      - alert: SlotcacheServerLatencyHigh
+        expr: rate(slotcache_server_stalled_seconds_total{cluster="$CLUSTER"}[2m]) > 0.01
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: For more than 1 % of the time, a command at {{ $labels.pod }} has to wait over 50 ms.
       - alert: SlotcacheServerConnectionsHigh
         expr: redis_connected_clients{cluster="$CLUSTER"} / redis_config_maxclients{cluster="$CLUSTER"} > 0.8
         for: 2m
@@ -59,7 +66,7 @@ groups:
         annotations:
           summary: More than 1 % of the commands at {{ $labels.pod }} take over 50 ms.
       - alert: SlotcacheHotKey
-        expr: sum by (cluster, key) (slotcache_proxy_hot_key_qps{cluster="$CLUSTER"}) > 5000
+        expr: sum by (cluster, key) (slotcache_proxy_hot_key_qps{cluster="$CLUSTER"} or slotcache_server_hot_key_qps{cluster="$CLUSTER"}) > 5000
         for: 1m
         labels:
           severity: warning

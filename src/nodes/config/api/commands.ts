@@ -325,9 +325,15 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
   },
   TOP: {
     usage: '',
-    does: 'For each group: the counters of its master, its hot keys, and its last slow commands.',
+    does: 'For each group: the counters of its master.',
     isRead: true,
     run: () => operate({ does: 'top' }),
+  },
+  LOAD: {
+    usage: '',
+    does: 'For each proxy and data node: a report on the load of its clients, and its last slow commands.',
+    isRead: true,
+    run: () => operate({ does: 'load' }),
   },
   HELP: {
     usage: '',

@@ -53,7 +53,7 @@ export type Operation =
     }
   | { readonly does: 'join'; readonly applicant: Applicant }
   | { readonly does: 'report'; readonly reporter: Reporter; readonly id: string; readonly report: SelfReport }
-  | { readonly does: 'top' }
+  | { readonly does: 'top' | 'load' }
   | { readonly does: 'list-databases' }
   | Extract<DatabaseCommand, { does: 'set-database-mode' }>
   | { readonly does: 'dual-write'; readonly request: DualWriteRequest }

@@ -18,7 +18,7 @@ import { isFulfilled, planDualWrite, requestText, type DualWriteRequest } from '
 import { checkNewMember } from '../failover/new-member-check';
 import type { FormingDriver } from '../forming/driver';
 import type { Reports } from '../health/reports';
-import { describeTraffic } from '../health/traffic';
+import { describeLoad, describeTraffic } from '../health/traffic';
 import { carryOutMoveRequest } from '../moves/requests';
 import type { LevelKeeper } from '../peers/level-keeper';
 import type { ProxyWatch } from '../proxy-watch';
@@ -93,7 +93,9 @@ export class Operations {
           value: this.host.reports.take(operation.reporter, operation.id, operation.report),
         });
       case 'top':
-        return describeTraffic(this.host.parts.modes.context, this.host.reports, (value) =>
+        return describeTraffic(this.host.parts.modes.context, (value) => answered({ kind: 'value', value }));
+      case 'load':
+        return describeLoad(this.host.parts.modes.context, this.host.reports, (value) =>
           answered({ kind: 'value', value }),
         );
       case 'add-member':

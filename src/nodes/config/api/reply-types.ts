@@ -48,8 +48,15 @@ export type TopRow = Readonly<{
         Numbers<'used-bytes' | 'max-bytes' | 'round-trip-us'> &
         Readonly<{ 'run-id': string; 'lag-bytes': number | null }>)
     | null;
-  'hot-keys': readonly Readonly<{ key: string; requests: number }>[];
-  'slow-commands': readonly (Numbers<'at-ms' | 'duration-us'> & Texts<'command' | 'key'>)[];
+}>;
+
+/** A row of LOAD, about a proxy or a data node. */
+export type LoadReplyRow = Readonly<{
+  node: string;
+  /** A LoadReport as JSON; '' if the node has sent none, and null if it has no clients of its own. */
+  report: string | null;
+  /** The newest entries in the slow log of a data node. */
+  slow: readonly (Numbers<'at-ms' | 'duration-us'> & Texts<'command' | 'address' | 'name'>)[];
 }>;
 
 /** A row of CONFIG LIST. `health` is `up` or `down`, and is missing if there is no live status. */

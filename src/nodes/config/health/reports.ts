@@ -20,7 +20,7 @@ import type { Clocks } from './clocks';
 export const SILENT_MS_MAX = 3000;
 /** A proxy is at fault only if the leader has heard the master since the proxy last failed to. */
 const ALIVE_MS_MAX = 1000;
-const HOT_KEYS_WANTED_MS = 10_000;
+const LOAD_WANTED_MS = 10_000;
 
 export const REPORTERS = ['PROXY', 'CONFIG', 'MACHINE'] as const;
 export type Reporter = (typeof REPORTERS)[number];
@@ -28,7 +28,7 @@ export type Reporter = (typeof REPORTERS)[number];
 export class Reports implements ControlPart {
   private readonly reports = new Map<string, { readonly report: SelfReport; readonly atMs: number }>();
   private readonly stops: StopWatch;
-  private hotKeysWantedMs = -Infinity;
+  private loadWantedMs = -Infinity;
   private cancelTick: (() => void) | null = null;
 
   /** @param ownFacts returns what only the process around the control plane knows */
@@ -72,8 +72,8 @@ export class Reports implements ControlPart {
       this.reports.set(`${reporter} ${id}`, { report, atMs: nowMs });
       if (report.wallMs !== undefined) this.clocks.noteReport(reporter === 'CONFIG' ? Number(id) : id, report.wallMs);
     }
-    const wantsHotKeys = nowMs - this.hotKeysWantedMs < HOT_KEYS_WANTED_MS;
-    return (this.isOutdone(report) ? REPORT_ANSWER.isOutdone : 0) | (wantsHotKeys ? REPORT_ANSWER.wantsHotKeys : 0);
+    const wantsLoad = nowMs - this.loadWantedMs < LOAD_WANTED_MS;
+    return (this.isOutdone(report) ? REPORT_ANSWER.isOutdone : 0) | (wantsLoad ? REPORT_ANSWER.wantsLoad : 0);
   }
 
   /** Returns null if there is no fresh report. */
@@ -89,10 +89,11 @@ export class Reports implements ControlPart {
     return this.fresh(`MACHINE ${host}`)?.machine ?? null;
   }
 
-  /** The proxies send their hot keys for a while after this call. */
-  hotKeys(): SelfReport['hotKeys'] {
-    this.hotKeysWantedMs = this.nowMs;
-    return this.ofProxies.flatMap(({ hotKeys }) => hotKeys);
+  /** The proxies report their load for a while after this call. It is '' for one that has not done so yet. */
+  loadsOfProxies(): { node: string; report: string }[] {
+    this.loadWantedMs = this.nowMs;
+    const proxies = [...this.plane.state.proxies.values()];
+    return proxies.map(({ address, runId }) => ({ node: address, report: this.ofProxy(runId)?.load ?? '' }));
   }
 
   isConnected(id: NodeId): boolean {

@@ -1,67 +1,76 @@
 /**
- * TOP: what each group is doing. The caller may have neither a route to the data nodes nor their password, so the leader
- * asks the masters. The reply has counters, so that the leader need not remember who has asked.
+ * TOP and LOAD: what each group is doing, and who causes it. The caller may have neither a route to the data nodes nor their
+ * password, so the leader asks them. TOP has counters, so that the leader need not remember who has asked.
  */
-import { groupBy, sum } from '../../../base';
-import { nameAndKeyIn } from '../../../commands';
+import { sum } from '../../../base';
+import { shownCommand } from '../../../commands';
 import { infoCounts, parseInfo } from '../../../parts/metrics';
-import type { Group } from '../../../slots';
-import type { TopRow } from '../api/reply-types';
+import { hasDirectClients } from '../../../parts/views';
+import type { LoadReplyRow, TopRow } from '../api/reply-types';
 import type { LinkReply } from '../control-host';
 import { readInfo } from '../failover/info-reader';
 import type { MoveContext } from '../moves/context';
 import type { Reports } from './reports';
 
 const ANSWER_MS_MAX = 1000;
-const SHOWN_MAX = 5;
+const SLOW_COMMANDS_MAX = 32;
+const NAME_CHARS_MAX = 100;
 /** The daemons send each other these all the time. */
 const OWN_COMMAND = /^cmdstat_(?:ping|info|replconf|psync|slotcache|slowlog|hello|auth|client|config|select)(?:\||$)/;
 
+/** `take` is called if the node answers in time and without an error. */
+type Question = readonly [node: string, words: readonly string[], take: (reply: LinkReply) => void];
+
 /** `done` is called once. A master that does not answer in time has no `counters`. */
-export function describeTraffic(context: MoveContext, reports: Reports, done: (rows: TopRow[]) => void): void {
-  const { state, world } = context.host;
-  const hotKeys = reports.hotKeys();
-  const groups = state.view.groups.filter(({ master }) => master !== null);
-  const rows = groups.map((group): TopRow => ({ ...headOf(group, hotKeys), counters: null, 'slow-commands': [] }));
-  let missing = 2 * groups.length;
-  if (missing === 0) return done(rows);
+export function describeTraffic(context: MoveContext, done: (rows: TopRow[]) => void): void {
+  const askedMs = context.nowMs;
+  const rows = context.host.state.view.groups.flatMap(({ id, master }) =>
+    master === null ? [] : { group: id, master: master.id, counters: null as TopRow['counters'] },
+  );
+  const questions = rows.map((row): Question => [
+    row.master,
+    ['INFO', 'all'],
+    (reply) => (row.counters = countersOf(String(reply), context.nowMs - askedMs)),
+  ]);
+  askAll(context, questions, () => done(rows));
+}
+
+/** `done` is called once. */
+export function describeLoad(context: MoveContext, reports: Reports, done: (rows: LoadReplyRow[]) => void): void {
+  const { view } = context.host.state;
+  const rows: LoadReplyRow[] = reports.loadsOfProxies().map((each) => ({ ...each, slow: [] }));
+  const questions: Question[] = [];
+  for (const { engine, master, members } of view.groups) {
+    const hasClients = engine === 'slotcache' && hasDirectClients(view);
+    for (const { id } of members) {
+      const row = { node: id, report: hasClients ? '' : null, slow: [] as LoadReplyRow['slow'] };
+      rows.push(row);
+      // A replica also logs the writes that it repeats.
+      const take = (reply: LinkReply): unknown =>
+        (row.slow = slowCommandsOf(reply).filter(({ address }) => address !== '' && address !== master?.id));
+      questions.push([id, ['SLOWLOG', 'GET', String(SLOW_COMMANDS_MAX)], take]);
+      if (hasClients) questions.push([id, ['SLOTCACHE', 'LOAD'], (reply) => (row.report = String(reply))]);
+    }
+  }
+  askAll(context, questions, () => done(rows));
+}
+
+function askAll(context: MoveContext, questions: readonly Question[], done: () => void): void {
+  let missing = questions.length;
+  if (missing === 0) return done();
   const end = (): void => {
     missing = 0;
     cancel();
-    done(rows);
+    done();
   };
-  const cancel = world.timers.after(ANSWER_MS_MAX, end);
-  const askedMs = world.clock.monotonicMs();
-  for (const [i, { master }] of groups.entries()) {
-    const ask = (words: string[], partOf: (reply: LinkReply) => Partial<TopRow>): void =>
-      context.ask(master!.id, words, (reply) => {
-        if (missing === 0) return;
-        if (!(reply instanceof Error)) rows[i] = { ...rows[i], ...partOf(reply) };
-        missing--;
-        if (missing === 0) end();
-      });
-    ask(['INFO', 'all'], (reply) => ({ counters: countersOf(String(reply), world.clock.monotonicMs() - askedMs) }));
-    ask(['SLOWLOG', 'GET', String(SHOWN_MAX)], (reply) => ({ 'slow-commands': slowCommandsOf(reply) }));
-  }
-}
-
-function headOf(
-  { id, master }: Group,
-  all: ReturnType<Reports['hotKeys']>,
-): Omit<TopRow, 'counters' | 'slow-commands'> {
-  const byKey = groupBy(
-    all.filter(({ group }) => group === id),
-    ({ key }) => key,
-  );
-  const hotKeys = Array.from(byKey, ([key, ofProxies]) => ({
-    key: Buffer.from(key, 'latin1').toString(),
-    requests: Math.round(sum(ofProxies, ({ requests }) => requests)),
-  }));
-  return {
-    group: id,
-    master: master!.id,
-    'hot-keys': hotKeys.sort((a, b) => b.requests - a.requests).slice(0, SHOWN_MAX),
-  };
+  const cancel = context.host.world.timers.after(ANSWER_MS_MAX, end);
+  for (const [node, words, take] of questions)
+    context.ask(node, words, (reply) => {
+      if (missing === 0) return;
+      if (!(reply instanceof Error)) take(reply);
+      missing--;
+      if (missing === 0) end();
+    });
 }
 
 function countersOf(text: string, roundTripMs: number): TopRow['counters'] {
@@ -97,12 +106,16 @@ function countersOf(text: string, roundTripMs: number): TopRow['counters'] {
   };
 }
 
-/** Of the words of a command, only its name and its first key are passed on, because the others may be values or passwords. */
-function slowCommandsOf(reply: LinkReply): TopRow['slow-commands'] {
+function slowCommandsOf(reply: LinkReply): LoadReplyRow['slow'] {
   return (Array.isArray(reply) ? reply : []).flatMap((entry: LinkReply) => {
-    const [, seconds, microseconds, words] = Array.isArray(entry) ? entry : [];
+    const [, seconds, microseconds, words, address = '', name = ''] = Array.isArray(entry) ? entry : [];
     if (!Array.isArray(words) || words.length === 0) return [];
-    const { key, name } = nameAndKeyIn(words.map(String));
-    return { 'at-ms': 1000 * Number(seconds) || 0, 'duration-us': Number(microseconds) || 0, command: name, key };
+    return {
+      'at-ms': 1000 * Number(seconds) || 0,
+      'duration-us': Number(microseconds) || 0,
+      command: shownCommand(words.map(String)),
+      address: String(address),
+      name: String(name).slice(0, NAME_CHARS_MAX),
+    };
   });
 }

@@ -6,14 +6,14 @@ import { rewriteSettingsFile, sum } from '../../../base';
 import { commonServerHandlers, introspectionHandlers, replyError } from '../../../commands';
 import { LISTENER_SETTINGS } from '../../../net';
 import type { ReplyWriter } from '../../../resp';
-import { replySlowEntries, slowEntryCount, type SlowEntry } from '../../../parts/sessions';
-import { HOT_MEASURES, topOf } from '../reads/hot-keys';
+import { mergeRows, replySlowEntries, slowEntryCount, type SlowEntry } from '../../../parts/sessions';
 import type { SlowRequest } from '../reports/slow-log';
 import { sentinelInfo } from './discovery';
 import { info, resetStatistics } from './info-query';
 import { afterBarrier, replyValue, type LocalCommand, type LocalCommands, type ReplyValue } from './local-call';
 
 const HOT_KEYS_DEFAULT = 10;
+const HOT_MEASURES = ['requests', 'bytes', 'writes'] as const;
 const MANAGED_USERS = "ERR the users of this proxy come from the config servers; use 'slotcache users'";
 
 export const administrationCommands: LocalCommands = {
@@ -48,23 +48,21 @@ export const administrationCommands: LocalCommands = {
     const count = Math.max(0, call.argc === 4 ? call.clampedInteger(3) : HOT_KEYS_DEFAULT);
     if (Number.isNaN(count)) return;
     session.beginTask();
-    node.workers.askAll('hotTotals', undefined, (totals) =>
-      node.workers.askAll('hotKeys', { measure, count }, (lists) => {
-        const cached = new Set(totals.flatMap((each) => each.cached));
-        const allRequests = sum(totals, ({ requests }) => requests);
-        const top = topOf(lists.flat(), measure, count).map(({ key, database, requests, bytes, writes, samples }) => ({
-          key,
-          database,
-          requests,
-          bytes,
-          writes,
-          samples,
-          cached: Number(cached.has(`${database} ${key}`)),
-          'all-requests': allRequests,
-        }));
-        session.endTask((reply) => replyValue(reply, top));
-      }),
-    );
+    node.workers.askAll('hotKeys', undefined, (answers) => {
+      const cached = new Set(answers.flatMap((each) => each.cached));
+      const all = mergeRows(answers.flatMap(({ keys }) => keys));
+      const allRequests = Math.round(sum(all, ({ requests }) => requests));
+      const largest = all.filter((row) => row[measure] > 0).sort((a, b) => b[measure] - a[measure]);
+      const top = largest.slice(0, count).map((row) => ({
+        key: row.name,
+        database: row.database,
+        ...Object.fromEntries(HOT_MEASURES.map((name) => [name, Math.round(row[name])])),
+        samples: row.samples,
+        cached: Number(cached.has(`${row.database} ${row.name}`)),
+        'all-requests': allRequests,
+      }));
+      session.endTask((reply) => replyValue(reply, top));
+    });
   }),
 
   'PROXY SLOTSTATS': afterBarrier(({ node, session }) => {

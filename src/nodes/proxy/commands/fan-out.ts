@@ -19,7 +19,7 @@ const OVERDUE_MS = 100;
 
 /** Divides the session's command among the owners of its keys. */
 export function divide(session: Session, node: ProxyNode): void {
-  const { hotKeys, noOwner, replicas, route } = node;
+  const { noOwner, replicas, route } = node;
   const division = new Division(route.keys.count);
   for (let i = 0; i < route.keys.count; i++) {
     const backend = replicas.serverFor(session, route.slots[i] as SlotId);
@@ -28,7 +28,6 @@ export function divide(session: Session, node: ProxyNode): void {
   }
   const { backends, owners } = division;
   if (!admitsAll(session, backends, route.spec)) return;
-  if (--hotKeys.countdown <= 0) hotKeys.sample(session, route.spec, 0);
   if (DELETES_KEYS[route.spec.id]) countDeletedKeys(node, backends, session, route.keys.count);
   if (backends.length === 1) return session.forward(backends[0], session.command);
   new Split(session.openParent(), route.spec.merge!, backends.length, owners, route.spec.isWrite).expectFrom(backends);

@@ -1,6 +1,6 @@
 /**
  * HOTKEYS. It is about the time and the bytes of servers, so every master measures, and the proxy makes one report of
- * theirs. PROXY HOTKEYS (../reads/hot-keys.ts) shows the rates at the proxy instead.
+ * theirs. PROXY HOTKEYS shows the rates at the proxy instead.
  *
  * A master that has taken over since START has no report, and is left out.
  */

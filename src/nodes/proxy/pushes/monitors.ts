@@ -1,18 +1,39 @@
 /**
  * Monitors: the clients that have sent MONITOR. They see each command when the proxy accepts it, also those of other
- * workers.
+ * workers. Clients that have come without a proxy are seen by their masters, which pass the lines on while anybody listens.
  */
+import { asBuffer, ignore } from '../../../base';
 import { FLAG_ADMIN, type CommandArguments, type CommandSpec } from '../../../commands';
 import { monitorLine } from '../../../parts/sessions';
+import { hasDirectClients } from '../../../parts/views';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
+import { PushLinks } from '../servers/push-links';
+
+/** A master sends each line as a push with one simple string. */
+const LINE_START = '>1\r\n+'.length;
 
 export class Monitors {
   isAny = false;
   private readonly sessions = new Set<Session>();
   private readonly workers = new Set<number>();
+  readonly links: PushLinks;
 
-  constructor(private readonly node: ProxyNode) {}
+  constructor(private readonly node: ProxyNode) {
+    this.links = new PushLinks(node, {
+      prepare: (link) => link.request(['SLOTCACHE', 'MONITOR']),
+      pushed: ({ buffer, end, start }) => {
+        this.send(asBuffer(buffer).toString('utf8', start + LINE_START, end - 2));
+        return false;
+      },
+      interrupted: ignore,
+    });
+  }
+
+  viewChanged(): void {
+    this.links.setWanted(this.sessions.size > 0 && hasDirectClients(this.node.router.view));
+    this.links.follow();
+  }
 
   has(client: object): boolean {
     return this.isAny && this.sessions.has(client as Session);
@@ -21,7 +42,9 @@ export class Monitors {
   set(session: Session, isOn: boolean, done?: () => void): void {
     const { workers } = this.node;
     this.update(this.sessions, session, isOn);
-    workers.ask('monitors', { worker: workers.number, isOn: this.sessions.size > 0 }, done, true);
+    this.viewChanged();
+    const asked = done && ((): void => this.links.sync(done));
+    workers.ask('monitors', { worker: workers.number, isOn: this.sessions.size > 0 }, asked, true);
   }
 
   setElsewhere(worker: number, isOn: boolean): void {

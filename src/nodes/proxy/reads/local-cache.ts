@@ -21,7 +21,12 @@ import { FORWARD } from '../routing/route';
 import { epochOf, loginOf } from '../servers/link';
 import { elementsOf, errorLine, integerOf, isError } from '../servers/replies';
 import { SideLink, type Answered } from '../servers/side-link';
-import { HOT_KEY_BYTES_MAX, HOT_SAMPLES_MIN } from './hot-keys';
+import { HOT_KEY_BYTES_MAX, HOT_SAMPLES_MIN } from '../../../parts/sessions';
+
+export const CHOOSE_EVERY_MS = 200;
+/** A key is hot by its requests in this time. With 2 % of those of a busy proxy, it has about 10 samples in it. */
+export const HOT_WITHIN_MS = 500;
+export const SAMPLES_PER_SECOND_MAX = 1250;
 
 const GET = commands.byName('GET')!;
 const KEYS_MAX = 64;
@@ -94,7 +99,8 @@ export class LocalCache {
     if (this.mode === 'off') return;
     const rateMin = this.node.settings.values['hot-key-rate'];
     const chosen: Entry[] = [];
-    for (const { database, key, requests, samples, writes } of this.node.hotKeys.top('requests', KEYS_MAX)) {
+    const busiest = this.node.load.keys(HOT_WITHIN_MS).slice(0, KEYS_MAX);
+    for (const { database, name: key, requests, samples, writes } of busiest) {
       const known = this.entries.find((entry) => entry.name === key && entry.database === database);
       const isHot = known === undefined ? requests >= rateMin && samples >= HOT_SAMPLES_MIN : requests >= rateMin / 2;
       if (!isHot || writes > requests * WRITE_SHARE_MAX || key.length >= HOT_KEY_BYTES_MAX) continue;
@@ -188,13 +194,12 @@ export class LocalCache {
   }
 
   private hit(session: Session, value: Uint8Array): void {
-    const { hotKeys } = this.node;
     session.beginReply();
     if (value[0] === replyTypes.BULK) session.reply.raw(value);
     else session.reply.null();
     session.endReply();
     this.counts.hits++;
-    if (--hotKeys.countdown <= 0) hotKeys.sample(session, GET, value.length);
+    this.node.dispatch.replySource = value.length;
   }
 
   private fetch(link: CacheLink, entry: Entry, nowMs: number): void {

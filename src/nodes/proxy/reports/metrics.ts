@@ -1,12 +1,10 @@
-import { ascii, decodeUtf8, sum } from '../../../base';
+import { sum } from '../../../base';
 import { commands, replyName } from '../../../commands';
 import { accountSamples, type Fields, type MetricsSource } from '../../../parts/metrics';
 import type { MetricName, Sample, ShortName } from '../../../parts/prometheus';
 import { certificateSamples } from '../../../parts/views';
-import { crc32 } from '../../../slots';
 import { tenantSamples } from '../gateway/tenants/reports';
 import type { ProxyNode } from '../proxy-node';
-import { HOT_SAMPLES_MIN } from '../reads/hot-keys';
 import { COMMAND_CLASSES, Durations } from './durations';
 import { Readiness } from './readiness';
 
@@ -14,7 +12,6 @@ const PREFIX = 'slotcache_proxy_';
 type ProxySample = Sample<ShortName<typeof PREFIX>>;
 type HistogramName = 'command_duration_seconds' | 'backend_duration_seconds';
 
-const HOT_KEYS_SHOWN = 20;
 /** The bounds of the buckets go from 64 µs to 4 s. */
 const BUCKET_MICROSECONDS = Array.from({ length: 17 }, (_, i) => 64 * 2 ** i);
 
@@ -93,21 +90,14 @@ function* serverSamples(node: ProxyNode): Iterable<ProxySample> {
     yield ['interrupted_writes_total', count, { outcome }];
 }
 
-function* readSamples({ hotKeys, localCache, settings, statistics }: ProxyNode): Iterable<ProxySample> {
+function* readSamples({ load, localCache, settings, statistics }: ProxyNode): Iterable<ProxySample> {
   for (const [place, roles] of Object.entries(statistics.readRoutes)) {
     for (const [role, count] of Object.entries(roles))
       yield ['read_route_total', count, { target: `${place}_${role}` }];
   }
-  const hot = hotKeys
-    .top('requests', HOT_KEYS_SHOWN)
-    .filter(({ requests, samples }) => requests >= settings.values['hot-key-rate'] && samples >= HOT_SAMPLES_MIN);
+  const hot = load.hotKeyRates(settings.values['hot-key-rate'], settings.values['metrics-show-keys']);
   yield ['hot_keys', hot.length];
-  for (const { key, requests } of hot) {
-    const shown = settings.values['metrics-show-keys']
-      ? decodeUtf8(key)
-      : (crc32(ascii(key), 0, key.length) >>> 0).toString(16);
-    yield ['hot_key_qps', requests, { key: shown }];
-  }
+  for (const [key, rate] of hot) yield ['hot_key_qps', rate, { key }];
   for (const name of ['hits', 'misses', 'evictions', 'invalidations'] as const)
     yield [`local_cache_${name}_total`, localCache.counts[name]];
   yield ['local_cache_stale_reads_total', localCache.staleReads];

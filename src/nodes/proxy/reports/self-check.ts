@@ -7,10 +7,9 @@
  */
 import { diagnose } from '../../../net';
 import { certificateEndOf, NOTHING_TO_REPORT, REPORT_ANSWER, type SelfReport } from '../../../parts/views';
-import { ascii } from '../../../base';
+import { loadReportOf } from '../../../parts/sessions';
 import { unreachable } from '../error-replies';
 import type { ProxyNode } from '../proxy-node';
-import { HOT_SAMPLES_MIN } from '../reads/hot-keys';
 import type { Backend } from '../servers/backend';
 
 /** These errors say that the cluster has failed, and not that a client has made a mistake. */
@@ -21,7 +20,6 @@ const ERROR_PAUSE_MS_MAX = 6500;
 const ERROR_SERIES_MS_MIN = 1500;
 /** Refused logins in so many of the last seconds come from a program, and not from a person who has mistyped. */
 const REFUSALS = { seconds: 4, ofSeconds: 10 };
-const HOT_KEYS_MAX = 20;
 const SETTINGS = { password: 'server-password', tls: 'tls-servers' };
 
 export class SelfCheck {
@@ -31,7 +29,7 @@ export class SelfCheck {
   private failedBefore: readonly Backend[] = [];
   /** The leader's answer about the masters that fail now; null if there is none. */
   private isOutdone: boolean | null = null;
-  private wantsHotKeys = false;
+  private wantsLoad = false;
   private readonly errorCounts = new Map<string, number>();
   /** The count of refused logins at each of the last ticks. */
   private refusalCounts: number[] = [];
@@ -66,19 +64,25 @@ export class SelfCheck {
     const lasting = failed.filter((each) => this.failedBefore.includes(each));
     this.failedBefore = failed;
     if (lasting.length === 0) this.isOutdone = null;
-    const report: SelfReport = {
+    this.send({
       ...NOTHING_TO_REPORT,
       unreachable: lasting.map(({ failure, id }) => ({ id, reason: failure })),
       clientError: this.lastingError() || this.comingError(),
       refusal: this.lastingRefusal(),
       certificateEnd: certificateEndOf(this.node.serverSockets),
-      hotKeys: this.wantsHotKeys ? this.hotKeys() : [],
-    };
-    this.node.controlPlane!.sendReport(report, (answer) => {
+    });
+  }
+
+  private send(report: SelfReport): void {
+    const { controlPlane, load, tracing } = this.node;
+    const hasLoad = this.wantsLoad;
+    controlPlane!.sendReport(hasLoad ? { ...report, load: loadReportOf(load, tracing.slowLog) } : report, (answer) => {
       // An error comes from a config server that is too old for reports.
       const bits = typeof answer === 'number' ? answer : 0;
-      this.wantsHotKeys = (bits & REPORT_ANSWER.wantsHotKeys) !== 0;
-      if (lasting.length > 0) this.isOutdone = (bits & REPORT_ANSWER.isOutdone) !== 0;
+      this.wantsLoad = (bits & REPORT_ANSWER.wantsLoad) !== 0;
+      if (report.unreachable.length > 0) this.isOutdone = (bits & REPORT_ANSWER.isOutdone) !== 0;
+      // An operator is waiting for it.
+      if (this.wantsLoad && !hasLoad) this.send(report);
     });
   }
 
@@ -117,17 +121,6 @@ export class SelfCheck {
     const counts = [...this.refusalCounts.slice(-REFUSALS.ofSeconds), this.node.statistics.deniedAuthentications];
     this.refusalCounts = counts;
     return new Set(counts).size > REFUSALS.seconds ? 'wrong user or password' : '';
-  }
-
-  private hotKeys(): SelfReport['hotKeys'] {
-    const { view } = this.node.router;
-    return this.node.hotKeys
-      .top('requests', HOT_KEYS_MAX)
-      .filter(({ samples }) => samples >= HOT_SAMPLES_MIN)
-      .map(({ database, key, requests }) => {
-        const group = view.ownerOf(view.slotOf(database, ascii(key), 0, key.length))?.id ?? -1;
-        return { key, group, requests };
-      });
   }
 }
 

@@ -23,7 +23,7 @@ import { LARGE_BYTES_MIN } from '../clients/large-replies';
 import type { Session } from '../clients/session';
 import { deliver, takeTicket, Ticket, type ReplyReceiver } from '../clients/ticket';
 import type { ProxyNode } from '../proxy-node';
-import type { KeySample } from '../reads/hot-keys';
+import type { Sample } from '../../../parts/sessions';
 import type { CommandTimer } from '../reports/durations';
 import { errorOf, type Greeting } from './link';
 import { isResent, retryAfterError, type Orphan } from './retries';
@@ -62,7 +62,7 @@ export abstract class Pipeline implements Flushable {
   private queuedMs = 0;
   private database = 0;
   /** Commands for whose keys the size of the reply is counted. */
-  private readonly samples = new Denque<{ readonly number: number; readonly sample: KeySample }>();
+  private readonly samples = new Denque<{ readonly number: number; readonly sample: Sample }>();
   private nextSample = NO_SAMPLE;
   /**
    * Consecutive replies for one session, [runStart, runEnd) of the chunk that is being read, that are not copied yet.
@@ -163,8 +163,8 @@ export abstract class Pipeline implements Flushable {
     for (const words of commands) this.sendOwn(words);
   }
 
-  /** Reports the size of the reply to the last command to the hot keys. */
-  measureReply(sample: KeySample): void {
+  /** Adds the size of its reply to a sample of the last command. */
+  measureReply(sample: Sample): void {
     const number = this.answered + this.owed - 1;
     if (this.unwritten === 0 || this.samples.peekBack()?.number === number) return;
     this.samples.push({ number, sample });
@@ -313,7 +313,7 @@ export abstract class Pipeline implements Flushable {
   }
 
   private endSample(bytes: number): void {
-    this.node.hotKeys.addBytes(this.samples.shift()!.sample, bytes);
+    this.samples.shift()!.sample.replyBytes = bytes;
     this.nextSample = this.samples.peekFront()?.number ?? NO_SAMPLE;
   }
 

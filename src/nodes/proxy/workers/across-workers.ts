@@ -2,6 +2,9 @@
  * The commands that every worker of a proxy must run, and how their replies become one.
  */
 import { ascii } from '../../../base';
+import { hasDirectClients } from '../../../parts/views';
+import { encodeCommand } from '../../../resp';
+import type { Member } from '../../../slots';
 import { unlessError } from '../commands/fan-out';
 import type { LocalCall, LocalCommand, LocalCommands } from '../commands/local-call';
 import type { Merger } from '../commands/split';
@@ -44,7 +47,8 @@ export function acrossWorkers(handlers: LocalCommands): LocalCommands {
 
 function run(call: LocalCall, handler: LocalCommand, merge: Merger): void {
   const { args, node, session, spec } = call;
-  if (node.workers.channel === null) return handler(call);
+  const servers = spec.name === 'CLIENT KILL' ? serversToKillAt(call) : [];
+  if (node.workers.channel === null && servers.length === 0) return handler(call);
   if (!session.passesBarrier()) return;
   if (args.commandEnd - args.commandStart > COMMAND_BYTES_MAX)
     return call.reply.error('ERR a command that all workers must run may have 1 MiB; send it in several parts');
@@ -52,6 +56,24 @@ function run(call: LocalCall, handler: LocalCommand, merge: Merger): void {
   const first = call.capture(handler);
   if (merge === own && isError(first)) return call.reply.raw(first);
   session.beginTask();
-  const done = (others: string[]): void => session.endTask((reply) => merge([first, ...others.map(ascii)], reply));
+  const done = (others: string[]): void => {
+    const parts = [first, ...others.map(ascii)];
+    const end = (more: Uint8Array[]): void => session.endTask((reply) => merge([...parts, ...more], reply));
+    if (servers.length === 0) end([]);
+    else node.sideLinks.askEach(servers, encodeCommand(['SLOTCACHE', 'KILL', ...words.slice(2).map(ascii)]), end);
+  };
   node.workers.ask('command', words, done, LASTING.test(spec.name));
+}
+
+/**
+ * CLIENT KILL also closes those who have come to the data nodes without a proxy, if it names a user, a name or an address.
+ * An id means nothing at another node.
+ */
+function serversToKillAt(call: LocalCall): Member[] {
+  const { view } = call.node.router;
+  const has = (filter: string): boolean =>
+    Array.from({ length: call.argc >> 1 }, (_, i) => call.is(2 * i, filter)).includes(true);
+  const isNamed = call.argc === 3 || (['user', 'name', 'addr', 'ip'].some(has) && !has('id') && !has('not-id'));
+  if (!isNamed || !hasDirectClients(view)) return [];
+  return view.groups.flatMap(({ members }) => members.filter(({ health }) => health === undefined));
 }

@@ -7,8 +7,9 @@ import { commands, resolve } from '../../../commands';
 import type { Fields } from '../../../parts/metrics';
 import { memoryPair } from '../../../net';
 import { encodeCommand } from '../../../resp';
-import type { SlowEntry } from '../../../parts/sessions';
+import type { LoadRow, SlowEntry } from '../../../parts/sessions';
 import { Session } from '../clients/session';
+import { HOT_WITHIN_MS } from '../reads/local-cache';
 import { changeListeners } from '../commands/config';
 import { OWN_HANDLERS } from '../commands/handlers';
 import { LocalCall } from '../commands/local-call';
@@ -17,7 +18,6 @@ import type { Opinion } from '../discovery/card';
 import { ownUsage } from '../gateway/tenants/reports';
 import type { TenantUsage } from '../gateway/tenants/tenant-state';
 import type { ProxyNode } from '../proxy-node';
-import type { HotKey, HotMeasure } from '../reads/hot-keys';
 import { summedFieldsOf } from '../reports/info';
 import type { SlowRequest } from '../reports/slow-log';
 
@@ -45,10 +45,8 @@ export interface WorkerChannel {
 const ANSWERS = {
   command: runCommand,
   forgetScripts: (node: ProxyNode): void => forgetScripts(node),
-  hotKeys: (node: ProxyNode, { count, measure }: { count: number; measure: HotMeasure }): HotKey[] =>
-    node.hotKeys.top(measure, count),
-  hotTotals: ({ hotKeys, localCache }: ProxyNode): { requests: number; cached: string[] } => ({
-    requests: hotKeys.totalRequests(),
+  hotKeys: ({ load, localCache }: ProxyNode): { keys: LoadRow[]; cached: string[] } => ({
+    keys: load.keys(HOT_WITHIN_MS),
     cached: localCache.entries.flatMap(({ database, name, value }) => (value === null ? [] : [`${database} ${name}`])),
   }),
   info: (node: ProxyNode): Fields => summedFieldsOf(node),

@@ -2,7 +2,7 @@
  * What an operator asks about the clients and their commands; see ../tracing/.
  */
 import { commonClientHandlers, containerHelp, type Handlers, type server } from '../../../commands';
-import { replySlowEntries, slowEntryCount } from '../../../parts/sessions';
+import { loadReportOf, replySlowEntries, slowEntryCount } from '../../../parts/sessions';
 import type { NodeHandler } from '../node-call';
 
 export const tracingHandlers = {
@@ -15,6 +15,14 @@ export const tracingHandlers = {
 
   'SLOTCACHE CLIENTS': commonClientHandlers['CLIENT LIST'],
   'SLOTCACHE KILL': commonClientHandlers['CLIENT KILL'],
+  'SLOTCACHE LOAD': ({ node: { tracing }, reply }) => reply.text(loadReportOf(tracing.load, tracing.slowLog)),
+
+  'SLOTCACHE MONITOR'({ node, reply, session }) {
+    if (!session.isLink || reply.protocol !== 3)
+      return reply.error('NOPERM Only a proxy that speaks RESP3 can ask this.');
+    node.tracing.addMonitor(session);
+    reply.ok();
+  },
 
   'SLOWLOG GET'(call) {
     const count = slowEntryCount(call);

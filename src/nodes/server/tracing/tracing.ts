@@ -2,7 +2,6 @@
  * Tracing: the features that look at each command: MONITOR, HOTKEYS, tracking of reads, and a slow log with a low
  * threshold. While none is in use, Dispatch checks one field for all of them.
  */
-import type { World } from '../../../base';
 import {
   FLAG_ADMIN,
   FLAG_READONLY,
@@ -13,15 +12,18 @@ import {
   type CommandSpec,
 } from '../../../commands';
 import type { ReceivedCommand } from '../../../resp';
-import { monitorLine, SlowCommands, type StartedCommand } from '../../../parts/sessions';
+import { LoadSampler, monitorLine, SlowCommands, type StartedCommand } from '../../../parts/sessions';
+import { isDirectClient, isOfCluster } from '../control/rights';
+import type { DataNode } from '../data-node';
 import type { Session } from '../session';
-import type { Statistics } from '../statistics';
 import type { HotKeys } from './hot-keys';
 import { LatencyMonitor } from './latency-monitor';
 import { Tracking, type TrackingHost } from './tracking';
 
 /** O(1) commands are timed one by one only for a slow log with a lower threshold; see Statistics. */
 const BRIEF_COMMAND_MS_MAX = 1;
+
+type TracingHost = TrackingHost & Pick<DataNode, 'clusterClients' | 'statistics' | 'users' | 'world'>;
 
 /** How a command came to run; a Call is one. */
 interface Circumstances {
@@ -33,6 +35,7 @@ interface Circumstances {
 export class Tracing {
   isActive = false;
   timesAllCommands = false;
+  readonly load: LoadSampler;
   readonly slowLog: SlowLog;
   readonly latency: LatencyMonitor;
   readonly tracking: Tracking;
@@ -40,7 +43,8 @@ export class Tracing {
   hotKeys: HotKeys | null = null;
   private readonly monitors = new Set<Session>();
 
-  constructor(private readonly node: TrackingHost & { readonly world: World; readonly statistics: Statistics }) {
+  constructor(private readonly node: TracingHost) {
+    this.load = new LoadSampler(node.world.clock);
     this.slowLog = new SlowLog(node);
     this.latency = new LatencyMonitor(node);
     node.statistics.keepsHistograms = node.settings.values['latency-tracking'];
@@ -84,16 +88,20 @@ export class Tracing {
     if ((spec.flags & (FLAG_SKIP_MONITOR | FLAG_ADMIN)) === 0) this.show(call, session, spec, args);
   }
 
-  private show(
-    call: Circumstances,
-    { connection, database }: Session,
-    spec: CommandSpec,
-    args: CommandArguments,
-  ): void {
+  /** A proxy shows its own clients itself. What the daemons tell each other is not for the users of the cluster. */
+  private show(call: Circumstances, session: Session, spec: CommandSpec, args: CommandArguments): void {
     if (this.monitors.size === 0 || call.retried !== null) return;
-    const client = call.isInScript ? 'lua' : connection.remoteAddress || 'master';
-    const line = monitorLine(this.node, `${database.index} ${client}`, spec, args);
-    for (const monitor of this.monitors) this.node.pushes.to(monitor, line.length)?.simple(line);
+    const { node } = this;
+    const client = call.isInScript ? 'lua' : session.connection.remoteAddress || 'master';
+    const line = monitorLine(node, `${session.database.index} ${client}`, spec, args);
+    for (const monitor of this.monitors) {
+      const isHidden = monitor.isLink
+        ? !isDirectClient(node, session)
+        : spec.name.startsWith('SLOTCACHE') && isOfCluster(node.users, monitor);
+      const writer = isHidden ? null : node.pushes.to(monitor, line.length);
+      if (monitor.isLink) writer?.push(1);
+      writer?.simple(line);
+    }
   }
 
   private update(): void {
@@ -110,10 +118,15 @@ export class Tracing {
 export class SlowLog extends SlowCommands {
   private suspended: StartedCommand | null = null;
 
+  constructor(private readonly host: TracingHost) {
+    super(host);
+  }
+
   /** For a command that has reached the threshold, or is suspended. A blocked one is recorded when it runs again. */
   record(session: Session, spec: CommandSpec, args: CommandArguments, startMs: number, endMs: number): void {
     if ((spec.flags & FLAG_SKIP_SLOWLOG) !== 0 || session.parked !== null) return;
-    const command = this.describe(session, spec, args, startMs);
+    const described = this.describe(session, spec, args, startMs);
+    const command = isDirectClient(this.host, session) ? described : { ...described, user: null };
     if (session.isSuspended) this.suspended = command;
     else this.add(command, endMs);
   }

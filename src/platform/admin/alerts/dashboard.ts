@@ -6,18 +6,30 @@ type Panel = readonly [title: string, unit: string, legend: string, expr: string
 const OWN = 'cluster="$cluster"';
 const ON_HOSTS = 'host=~"$host"';
 const rate = (name: string, matchers = OWN): string => `rate(${name}{${matchers}}[$__rate_interval])`;
-const latency = (quantile: string): string =>
-  `max by (pod) (slotcache_proxy_command_latency_seconds{${OWN},quantile="${quantile}"})`;
+const latency = (kind: 'proxy' | 'server', quantile: string): string =>
+  `max by (pod) (slotcache_${kind}_command_latency_seconds{${OWN},quantile="${quantile}"})`;
+const HOT_KEYS = `slotcache_proxy_hot_key_qps{${OWN}} or slotcache_server_hot_key_qps{${OWN}}`;
 const lookups = (result: string): string => `sum by (group) (${rate(`redis_keyspace_${result}_total`)})`;
 const IDLE = rate('node_cpu_seconds_total', `${ON_HOSTS},mode="idle"`);
 
 export const PANELS: Readonly<Record<string, readonly Panel[]>> = {
+  'All clients': [
+    ['Time of a command, 99 %', 's', 'pod', latency('server', '0.99')],
+    ['Time of a command, 99.99 %', 's', 'pod', latency('server', '0.9999')],
+    ['Time in which commands wait over 50 ms', 'percentunit', 'pod', rate('slotcache_server_stalled_seconds_total')],
+    ['Slow commands', 'ops', 'pod', rate('redis_slowlog_last_id')],
+    ['Hot keys', 'ops', 'key', `sum by (key) (${HOT_KEYS})`],
+    [
+      'Connections',
+      'short',
+      'pod',
+      `sum by (pod) (slotcache_proxy_connections_active{${OWN}} or redis_connected_clients{${OWN}})`,
+    ],
+  ],
   Proxies: [
     ['Commands', 'ops', 'pod', `sum by (pod) (${rate('slotcache_proxy_commands_total')})`],
     ['Errors', 'ops', 'err', `sum by (err) (${rate('slotcache_proxy_errors_total')})`],
-    ['Connections', 'short', 'pod', `sum by (pod) (slotcache_proxy_connections_active{${OWN}})`],
-    ['Latency, 99 %', 's', 'pod', latency('0.99')],
-    ['Latency, 99.99 %', 's', 'pod', latency('0.9999')],
+    ['Round trip to the data nodes, 99 %', 's', 'pod', latency('proxy', '0.99')],
     ['Traffic into the load balancers', 'Bps', 'pod', `sum by (pod) (${rate('haproxy_backend_bytes_in_total')})`],
   ],
   'Data nodes': [

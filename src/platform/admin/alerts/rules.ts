@@ -180,6 +180,11 @@ const SATURATION = {
     'rate(redis_slowlog_last_id[5m]) > 1',
     '{pod} logs more than one slow command per second.',
   ),
+  SlotcacheServerLatencyHigh: warning(
+    '5m',
+    'rate(slotcache_server_stalled_seconds_total[2m]) > 0.01',
+    'For more than 1 % of the time, a command at {pod} has to wait over 50 ms.',
+  ),
   SlotcacheServerConnectionsHigh: warning(
     '2m',
     'redis_connected_clients / redis_config_maxclients > 0.8',
@@ -202,7 +207,7 @@ const SATURATION = {
   ),
   SlotcacheHotKey: warning(
     '1m',
-    'sum by (business, cluster, key) (slotcache_proxy_hot_key_qps) > 5000',
+    'sum by (business, cluster, key) (slotcache_proxy_hot_key_qps or slotcache_server_hot_key_qps) > 5000',
     'Key {key} of {cluster} gets more than 5,000 requests per second.',
   ),
 };

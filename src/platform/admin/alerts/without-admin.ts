@@ -7,7 +7,7 @@ import { ruleFileOf } from './rule-file';
 import { problemRules, RULES, type Rule } from './rules';
 
 const KEPT_RULES =
-  /^Slotcache(?:Server(?:Evicting|CpuHigh|SlowCommands|ConnectionsHigh)|Proxy(?:Connections|Latency)High|HotKey|ReplicaLagging|KeysDropped|FullResyncs|Config(?:NoLeader|Elections)|Failover|MovesStalled)$/;
+  /^Slotcache(?:Server(?:Evicting|CpuHigh|SlowCommands|LatencyHigh|ConnectionsHigh)|Proxy(?:Connections|Latency)High|HotKey|ReplicaLagging|KeysDropped|FullResyncs|Config(?:NoLeader|Elections)|Failover|MovesStalled)$/;
 const OF_THE_PLATFORM = /\b(?:haproxy_|node_[a-z]+_|slotcache_node_up)/;
 
 const DAEMON_DOWN: Rule = {

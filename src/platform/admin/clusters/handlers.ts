@@ -104,7 +104,7 @@ function auditedWords(words: readonly string[]): readonly string[] {
 /** @throws Problem forbidden, refused */
 export function requirePublicRead(words: readonly string[]): void {
   // These show the hashes of passwords, or the names of keys.
-  if (!treatmentOf(words).isRead || /^(USER|VIEW|TOP)\b/.test(passable(words)))
+  if (!treatmentOf(words).isRead || /^(USER|VIEW|LOAD)\b/.test(passable(words)))
     throw new Problem('forbidden', 'this command needs POST and the role operator');
 }
 

@@ -118,7 +118,11 @@ export const SCENARIOS: Readonly<Record<string, readonly Line[]>> = {
     ['slotcache_proxy_command_latency_seconds', gauge(0.04, 0.06), { quantile: '0.99' }],
     ['slotcache_proxy_command_latency_seconds', gauge(1), { quantile: '1' }],
   ],
-  HotKey: [first, second].map((own) => ['slotcache_proxy_hot_key_qps', gauge(null, 2600), { ...own, key: 'ab12' }]),
+  ServerLatencyHigh: [['slotcache_server_stalled_seconds_total', counter(0.005, 0.02)]],
+  HotKey: [
+    ['slotcache_proxy_hot_key_qps', gauge(null, 2600), { ...first, key: 'ab12' }],
+    ['slotcache_server_hot_key_qps', gauge(null, 2600), { ...second, key: 'ab12' }],
+  ],
   HostDown: [['up', gauge(1, 0), { component: 'agent' }]],
   ServerDown: down('server'),
   ProxyDown: down('proxy'),

@@ -1,0 +1,108 @@
+/**
+ * Each way in is seen alike: in the list of clients, in the load, in the slow commands and in MONITOR.
+ */
+import { connect } from 'node:net';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { realTimers } from '../../src/base';
+import { Client } from '../../src/net';
+import { startCluster } from '../../src/public/testing';
+import type { ClusterLoad, ClientList } from '../../src/operations';
+import { ctlOf } from '../nodes/mirror/stage';
+
+describe.each(['direct', 'cluster'])('a client at a proxy, and a %s client', (way) => {
+  async function start() {
+    const everyCommand = { 'slowlog-log-slower-than': 0 };
+    const cluster = await startCluster({
+      configs: 1,
+      groups: 1,
+      [`${way}Clients`]: true,
+      serverSettings: everyCommand,
+      proxySettings: everyCommand,
+    });
+    onTestFinished(() => cluster.stop());
+    await cluster.control('USER', 'SET', 'zoë', 'on', '>first', '~*', '+@all');
+    await cluster.settled();
+    const master = cluster.node('1 master');
+    const directPort = way === 'cluster' ? master.port : (master.node.settings.values as any)['direct-port'];
+    const open = async (port: number, name: string): Promise<Client> => {
+      const client = await Client.connect({ host: '127.0.0.1', port }, realTimers);
+      onTestFinished(() => client.close());
+      await client.command('HELLO', 2, 'AUTH', 'zoë', 'first', 'SETNAME', name);
+      return client;
+    };
+    const ctl = ctlOf(`127.0.0.1:${cluster.node('config leader').port}`);
+    const json = async <Value>(line: string): Promise<Value> => JSON.parse((await ctl(`${line} --json`)).slice(2));
+    const [near, far] = [await open(directPort, 'near'), await open(cluster.port, 'far')];
+    return { cluster, ctl, directPort, far, json, near, open };
+  }
+
+  test('are listed and closed', async () => {
+    const { cluster, ctl, far, json, near } = await start();
+    await cluster.control('USER', 'SET', 'zoë', '>second');
+    await expect
+      .poll(() => json<ClientList>('clients'))
+      .toMatchObject({
+        clients: [
+          { way: 'proxy', user: 'zoë', name: 'far', command: 'HELLO', hasOldPassword: true },
+          { way, user: 'zoë', name: 'near', command: 'HELLO', hasOldPassword: true },
+        ],
+        missing: [],
+      });
+    expect(await ctl('clients --close')).toMatch(/^2 /);
+    expect(await ctl('clients --close --name=')).toMatch(/^2 /);
+    expect(await ctl('clients --close --user zoë --address 10.0.0.1')).toContain('no connection matches');
+    expect(await ctl('clients --close --user zoë --address 127.0.0.1')).toContain('closed 2:');
+    for (const client of [near, far]) await expect(client.command('PING')).rejects.toThrow();
+  });
+
+  test('are closed by CLIENT KILL at a proxy, unless it names ids or nobody', async () => {
+    const { cluster, far, near, open } = await start();
+    const operator = await open(cluster.port, 'operator');
+    expect(
+      await operator.command('CLIENT', 'KILL', 'NAME', 'near', 'ID', String(await near.command('CLIENT', 'ID'))),
+    ).toBe(0);
+    expect(await operator.command('CLIENT', 'KILL', 'USER', 'default', 'NOT-NAME', 'near')).toBe(0);
+    expect(await operator.command('CLIENT', 'KILL', 'USER', 'zoë')).toBe(2);
+    for (const client of [near, far]) await expect(client.command('PING')).rejects.toThrow();
+  });
+
+  test('count once in the load, and are named with their slow commands', async () => {
+    const { far, json, near } = await start();
+    const load = async (): Promise<ClusterLoad> => (await json<{ load: ClusterLoad }>('top --interval 0.1')).load;
+    await expect.poll(async () => (await load()).missing).toEqual([]);
+    await Promise.all([near, far].flatMap((client) => [1, 2, 3].map(() => client.command('INCR', 'shop:cart:7'))));
+    await Promise.all([near.command('KEYS', 'near*'), far.command('KEYS', 'far*')]);
+    await expect.poll(load).toMatchObject({
+      keys: [{ name: 'shop:cart:7', samples: 6 }],
+      prefixes: [{ name: 'shop:cart:', samples: 6 }],
+      slow: expect.arrayContaining(
+        ['near', 'far'].map((name) => expect.objectContaining({ command: `KEYS ${name}*`, name, user: 'zoë' })),
+      ),
+    });
+  });
+
+  test('are shown once by MONITOR, at a proxy and at the master', async () => {
+    const { cluster, directPort, far, near } = await start();
+    const texts = await Promise.all([cluster.port, directPort].map(monitorAt));
+    await near.command('SET', 'near', '1');
+    await far.command('EVAL', 'return 1', 1, 'far');
+    await near.command('GET', 'end');
+    for (const text of texts) {
+      await expect.poll(text).toContain('"end"');
+      expect(
+        text()
+          .match(/"(near|far|SLOTCACHE)"/g)!
+          .sort(),
+      ).toEqual(['"far"', '"near"']);
+    }
+  });
+});
+
+async function monitorAt(port: number): Promise<() => string> {
+  const socket = connect(port, '127.0.0.1');
+  onTestFinished(() => void socket.destroy());
+  let text = '';
+  socket.on('data', (bytes) => (text += bytes)).write('AUTH zoë first\r\nMONITOR\r\n');
+  await expect.poll(() => text).toContain('+OK\r\n+OK\r\n');
+  return () => text;
+}
