@@ -9,6 +9,7 @@ import { connectTo } from '../parts/external/connect';
 import type { CommandArgument, PushReply, Reply } from '../resp';
 import { LocalServer } from './local-server';
 import type { Checked } from './options';
+import { PrivateServer } from './private-server';
 import { isOutage, keepingAlive, quietNetwork, Remote } from './remote';
 
 export interface LinkEvents {
@@ -28,9 +29,9 @@ const REPEATS_MAX = { usual: 1, withSentinels: 4 };
 const RETRY_MS = { first: 50, max: 2000 };
 
 export class Link {
-  readonly local: LocalServer | null;
+  readonly local: LocalServer | PrivateServer | null;
   /** It finds the server before each connection. */
-  private readonly finder: LocalServer | Remote;
+  private readonly finder: LocalServer | PrivateServer | Remote;
   clock = REAL_CLOCK;
   isTracking = false;
   private client: Client | null = null;
@@ -49,8 +50,12 @@ export class Link {
     private readonly options: Checked,
     private readonly events: LinkEvents,
   ) {
-    this.finder = options.url === undefined ? new LocalServer(options) : new Remote(options.url, options);
-    this.local = this.finder instanceof LocalServer ? this.finder : null;
+    this.local = options.private
+      ? new PrivateServer(options)
+      : options.url === undefined
+        ? new LocalServer(options)
+        : null;
+    this.finder = this.local ?? new Remote(options.url!, options);
   }
 
   get address(): string {
@@ -109,6 +114,7 @@ export class Link {
   }
 
   close(): void {
+    if (!this.isClosed && this.local instanceof PrivateServer) this.local.close();
     this.isClosed = true;
     this.socket?.destroy();
   }
@@ -122,7 +128,8 @@ export class Link {
       ...(options.tls && local === null && { tls: options.tls }),
       push: ({ values: [kind, keys] }: PushReply) => {
         if (String(kind) === 'invalidate') events.invalidated(keys as Buffer[] | null);
-        else if (String(kind) === 'message') local?.readSettings(own!).catch(() => undefined);
+        else if (String(kind) === 'message' && local instanceof LocalServer)
+          local.readSettings(own!).catch(() => undefined);
       },
       closed: (cause: Error | null) => own !== null && own === this.client && this.lost(cause),
     };
@@ -161,7 +168,7 @@ export class Link {
     const tracking = this.options.nearBytes > 0 ? [['CLIENT', 'TRACKING', 'ON']] : [];
     const replies = await client.pipeline([['HELLO', 3], ...tracking]);
     this.isTracking = replies.every((reply) => !(reply instanceof CacheError));
-    await this.local?.configure(client, isOpening);
+    if (this.local instanceof LocalServer) await this.local.configure(client, isOpening);
   }
 
   private beginWaiting(): void {

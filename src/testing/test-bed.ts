@@ -145,6 +145,11 @@ export abstract class TestBed {
     return (this.stopped ??= this.close().finally(this.release));
   }
 
+  /** @internal Lets the process end although this runs. */
+  unref(): void {
+    this.release?.();
+  }
+
   protected checkRunning(): void {
     if (this.hasStopped) throw new CacheError('CLOSED', 'the server or cluster has stopped; start another one');
   }

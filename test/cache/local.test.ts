@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { chmodSync, mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
-import { beforeAll, beforeEach, expect, onTestFinished, test } from 'vitest';
+import { beforeAll, beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import { openCache, type SharedCacheOptions } from 'slotcache/cache';
 import { MIB, realTimers } from '../../src/base';
 import { Client } from '../../src/net';
@@ -95,6 +95,25 @@ test('a local cache needs a project, and is private in a test', async () => {
   const [usual, tested] = [await open(), await open({ private: undefined })];
   await tested.set('k', 'mock');
   expect(await usual.get('k')).toBeUndefined();
+});
+
+test('a private cache follows the clock of the test, and lets its process end', async () => {
+  vi.useFakeTimers({ toFake: ['Date', 'setTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const cache = await open({ private: true, ttlMs: 1 });
+  await cache.set('k', 1);
+  for (let i = 0; i < 20; i++) expect(await cache.get('k')).toBe(1);
+  vi.advanceTimersByTime(2);
+  expect([await cache.get('k'), await cache.has('k')]).toEqual([undefined, false]);
+  const hang = () => new Promise(() => vi.advanceTimersByTime(3_600_000));
+  await expect(cache.fetch('k', hang, { loadTimeoutMs: 3_600_000 })).rejects.toMatchObject({ code: 'TIMEOUT' });
+  const program = programOf("console.log(await cache.fetch('k', () => 7))").replace(
+    '"private":false',
+    '"private":true',
+  );
+  const child = new Child([process.execPath, '-e', program]);
+  await child.ended;
+  expect([child.log, serversIn(folder)]).toEqual(['7\n', []]);
 });
 
 test('a private cache is that of one process, ignores the URL, and leaves nothing', async () => {
