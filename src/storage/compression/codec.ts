@@ -30,7 +30,7 @@ const RECENT_SHIFT = 20;
 const input = widen(new Uint8Array(VALUE_BYTES_MAX + SPARE_BYTES));
 const inputWords = wordsOf(input)!;
 const phrases = new Uint16Array(VALUE_BYTES_MAX);
-/** What is to be written, up to 24 bits each: the bits << 5 | their number. A match has three fields, for at least as many phrases. */
+/** What is to be written, up to 24 bits each: the bits << 5 | their number. There is at most one field for each byte. */
 const fields = new Int32Array(1 + VALUE_BYTES_MAX);
 /** At worst, each byte is an escaped symbol. */
 const OUTPUT_BYTES = (VALUE_BYTES_MAX * 2 * SYMBOL_BITS) / 8 + SPARE_BYTES;

@@ -49,7 +49,7 @@ const FAILURES_MAX = 1024;
 const TRIED_EVERY = 251;
 /** Dictionaries contain parts of values that may have been deleted since. The page on security states this time. */
 const RENEWAL_MS = 12 * 60 * MINUTE_MS;
-/** A closed dictionary is not worth its memory if it holds less than this multiple of its length. */
+/** A closed dictionary is not worth its memory if it holds less than this multiple of that. */
 const SPARSE_FACTOR = 4;
 /** A sweep that can wait follows the last one after this multiple of that one's work. */
 const SWEEP_PAUSE_FACTOR = 50;
@@ -474,7 +474,7 @@ export class Compression implements HotValueOwner {
     const { nowMs, records } = this.keyspace;
     const renews = Math.abs(nowMs - this.renewedAtMs) >= RENEWAL_MS;
     for (const dictionary of records.compressed.dictionaries) {
-      const isSparse = dictionary.isClosed && dictionary.heldBytes < dictionary.length * SPARSE_FACTOR;
+      const isSparse = dictionary.isClosed && dictionary.heldBytes < dictionary.memoryBytes * SPARSE_FACTOR;
       dictionary.isRetired ||= renews || isSparse;
       if (dictionary.isRetired && this.sweep === null) this.wantSweep(0);
     }
