@@ -24,6 +24,10 @@ export interface JobThread {
   readonly output: BlockQueue;
   /** The blocks that a failed thread has published are still valid. */
   readonly state: 'starting' | 'running' | 'failed';
+  /** About how much memory the thread and its queues take. */
+  readonly memoryBytes: number;
+  /** Whether it and the main thread leave no core to others. */
+  readonly takesLastCore: boolean;
   /** Blocks for at most a millisecond, and returns whether `output` has a block. A thread that stays silent fails. */
   wait(): boolean;
   /** Must be called when the job is over, however it has ended. */

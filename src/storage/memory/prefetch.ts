@@ -22,6 +22,7 @@ const ROWS = 2 * FETCH_MAX;
 const SEARCH_WORDS = 8;
 /** The last word of a short record, which may be in the next cache line. */
 const BLOCK_LAST_WORD = 13;
+const CACHE_LINE_BYTES = 64;
 
 /** The hash of the name. */
 export const NAME_HASHES = new Uint32Array(ROWS);
@@ -110,6 +111,15 @@ export function loadBlock(u32s: readonly Uint32Array[], block: Address): number 
 export function loadBlocks({ u32s }: Arena, addresses: ArrayLike<Address>, from: number, to: number): void {
   let sum = 0;
   for (let i = from; i < to; i++) sum ^= loadBlock(u32s, addresses[i]);
+  LOADED[SCRATCH_ROW] = sum;
+}
+
+/** Loads the first bytes of a block that is about to be copied. */
+export function loadBytes({ u8s }: Arena, block: Address, bytes: number): void {
+  const u8 = u8s[block >>> SEGMENT_SHIFT];
+  const start = (block & SEGMENT_MASK) << 3;
+  let sum = 0;
+  for (let at = start + bytes - 1; at > start; at -= CACHE_LINE_BYTES) sum ^= u8[at];
   LOADED[SCRATCH_ROW] = sum;
 }
 

@@ -21,7 +21,7 @@ const SLICE_BYTES = 256 * 1024;
 export class SnapshotFile implements Snapshot {
   /** Whether the walk is still running. After it, the rest of the file is still to be written. */
   isWalking = true;
-  /** The maximum memory that pre-images and marks have used. */
+  /** The maximum memory that it has used: for pre-images, marks, output that waits, and its thread. */
   preImageBytes = 0;
 
   private readonly packing: Packing;
@@ -51,6 +51,16 @@ export class SnapshotFile implements Snapshot {
   }
 
   /** @internal */
+  get memoryBytes(): number {
+    return this.packing.memoryBytes;
+  }
+
+  /** @internal */
+  freeCore(): void {
+    this.packing.freeCore();
+  }
+
+  /** @internal */
   get backlog(): { bytes: number; progress: number } {
     const { takenBytes, waitingBytes } = this.file;
     return { bytes: waitingBytes + this.walk.waitingBytes, progress: takenBytes - waitingBytes };
@@ -64,7 +74,7 @@ export class SnapshotFile implements Snapshot {
   /** Continues the walk until `isTimeUp` returns true. Pauses the walk while the disk is behind. */
   run(isTimeUp: () => boolean): void {
     if (this.isOver) return;
-    this.preImageBytes = Math.max(this.preImageBytes, this.walk.earlyBytes);
+    this.preImageBytes = Math.max(this.preImageBytes, this.memoryBytes);
     try {
       if (this.isWalking) this.advance(isTimeUp);
     } catch (error) {

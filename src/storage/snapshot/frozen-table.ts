@@ -1,6 +1,6 @@
 /**
- * FrozenTable: a large hash or set as it was when a walk began (see frozen.ts). It is walked in hash order,
- * page by page. Growth, splits and merges of the table do not change this order.
+ * FrozenTable: a large hash or set as it was when a walk began (see frozen.ts). It is walked in hash order.
+ * Growth, splits and merges of the table do not change this order.
  */
 import { Bytes, type Output } from '../../base';
 import type { Address } from '../memory/arena';
@@ -9,9 +9,7 @@ import { TableRoots } from '../structures/table-roots';
 import { HASH_LIMIT, Tables } from '../tables/tables';
 import { Frozen, type FrozenSource } from './frozen';
 import { Marks } from './marks';
-
-/** The time is checked after each member of this size. */
-const LONG_MEMBER_BYTES = 16 * 1024;
+import { PART_ENTRIES, TablePart } from './table-part';
 
 export class FrozenTable extends Frozen {
   override readonly length: number;
@@ -23,8 +21,10 @@ export class FrozenTable extends Frozen {
   private position = 0;
   /** Hashes from `position` on whose original members are all written. */
   private readonly marks = new Marks();
-  private readonly hashes: number[] = [];
-  private readonly found: Address[] = [];
+  private readonly part = new TablePart((out, member) => {
+    this.write(out, member);
+    return true;
+  });
   private readonly early: Address[] = [];
   private readonly name = new Bytes();
   private readonly text = new Bytes();
@@ -46,37 +46,19 @@ export class FrozenTable extends Frozen {
   }
 
   override memberChanging(hash: number): void {
-    this.writeEarly(this.aside, hash);
-  }
-
-  /** Writes and marks the members with this hash. Returns false if they are written already. */
-  private writeEarly(out: Output, hash: number): boolean {
-    if (hash < this.position || !this.marks.add(hash)) return false;
+    if (hash < this.position || !this.marks.add(hash)) return;
     const count = this.tables.collectHash(this.roots.words(this.root), this.roots.at(this.root), hash, this.early);
-    for (let i = 0; i < count; i++) this.write(out, this.early[i]);
-    return true;
+    for (let i = 0; i < count; i++) this.write(this.aside, this.early[i]);
   }
 
   protected override writeRest(out: Output, isTimeUp: () => boolean): boolean {
-    const { tables, roots, root, marks, hashes, found } = this;
+    const { tables, roots, root, marks, part } = this;
     const words = roots.words(root);
     const at = roots.at(root);
     if (words[at] === 0) return true;
     while (this.position < HASH_LIMIT) {
-      const page = tables.pageOf(words, at, this.position);
-      const count = tables.readPage(words, at, page, hashes, found);
-      for (let i = 0; i < count; i++) {
-        if (this.members.sizeOf(found[i]) < LONG_MEMBER_BYTES) continue;
-        const isWritten = this.writeEarly(out, hashes[i]);
-        if (isWritten && isTimeUp()) return false;
-      }
-      for (let i = 0; i < count; i++) {
-        const hash = hashes[i];
-        if (hash < this.position) continue;
-        if (marks.count > 0 && marks.has(hash)) continue;
-        this.write(out, found[i]);
-      }
-      this.position = tables.pageEnd(page, this.position);
+      part.end = tables.collect(words, at, this.position, PART_ENTRIES, part.addresses, part.hashes);
+      this.position = part.writeTo(out, marks.count > 0 ? marks : null, isTimeUp);
       if (this.position < HASH_LIMIT && isTimeUp()) return false;
     }
     return true;

@@ -23,13 +23,26 @@ export interface LargeLimits {
   readonly streamNodes?: number;
   /** @internal The limit for the pending entries of a stream, if it differs from the usual one. */
   readonly pendingEntries?: number;
+  /** @internal A collection of more bytes is large too. It is lower than WHOLE_BYTES_MAX. */
+  readonly collectionBytes?: number;
+  /**
+   * @internal Higher limits for the time in which many frozen values wait. The bytes of a whole value soon leave the
+   * process, whereas the objects of a frozen one stay on the heap until a full garbage collection.
+   */
+  readonly crowded?: LargeLimits;
 }
 
 /** Writing a value below these limits takes at most about 50 µs. Freezing is worth its cost only above them. */
-export const LARGE_LIMITS: LargeLimits = { elements: 512, nodes: 4 };
+export const LARGE_LIMITS: LargeLimits = {
+  elements: 512,
+  nodes: 4,
+  crowded: { elements: 8192, nodes: 32, collectionBytes: 256 * 1024 },
+};
 
 /** A value of more bytes is large however few elements it has. A record of this size has a segment of its own. */
 export const WHOLE_BYTES_MAX = SEGMENT_BYTES / 2;
+/** A walk looks at the clock after so many bytes of output. Compressing them takes about 15 µs. */
+export const STEP_BYTES = 4 * 1024;
 /** A large string is written, and copied before a change, in pages of this size. */
 export const STRING_PAGE_BYTES = 16 * 1024;
 

@@ -22,19 +22,30 @@ export interface PackPlan {
   readonly checksum: boolean;
 }
 
+/** What a packer needs to continue the work of another one. */
+export interface PackerState {
+  readonly crc: readonly number[];
+  readonly writtenBytes?: number;
+  readonly batchStart?: number | null;
+}
+
 export interface Packer extends ByteSink {
   /** The bytes so far end with a whole command. With `isLast`, no more will come. */
   pause(isLast: boolean): void;
+  /** Ends its work at any byte. The packer that continues must have no layouts. */
+  handOver(): PackerState;
 }
 
-export function packerOf(plan: PackPlan, sink: ByteSink): Packer {
-  return plan.kind === 'rdb' ? new RdbPacker(plan.layouts, plan.checksum, sink) : new BatchPacker(sink);
+export function packerOf(plan: PackPlan, sink: ByteSink, state: PackerState = { crc: [0, 0] }): Packer {
+  const crc = Uint32Array.from(state.crc);
+  return plan.kind === 'rdb'
+    ? new RdbPacker(plan.layouts, plan.checksum, sink, crc)
+    : new BatchPacker(sink, crc, state.writtenBytes, state.batchStart);
 }
 
 class RdbPacker implements Packer {
   private readonly scanner: StringScanner | null;
   private readonly writer = new RdbWriter(new Output());
-  private readonly crc = new Uint32Array(2);
   private readonly summed: ByteSink = {
     write: (bytes) => {
       if (this.checksum) crc64(bytes, 0, bytes.length, this.crc);
@@ -46,6 +57,7 @@ class RdbPacker implements Packer {
     layouts: readonly string[] | null,
     private readonly checksum: boolean,
     private readonly sink: ByteSink,
+    private readonly crc: Uint32Array,
   ) {
     this.scanner = layouts === null ? null : new StringScanner(layouts);
     this.writer.isExact = false;
@@ -72,6 +84,13 @@ class RdbPacker implements Packer {
     this.sink.write(footer);
   }
 
+  handOver(): PackerState {
+    const { scanner } = this;
+    // The scanner may hold the beginning of a string, which then stays as it is.
+    if (scanner !== null && scanner.filled > 0) this.summed.write(scanner.window.subarray(0, scanner.filled));
+    return { crc: [...this.crc] };
+  }
+
   private compress(scanner: StringScanner, piece: Uint8Array): void {
     const { writer } = this;
     const { window } = scanner;
@@ -92,12 +111,13 @@ class RdbPacker implements Packer {
 }
 
 class BatchPacker implements Packer {
-  private readonly crc = new Uint32Array(2);
-  private writtenBytes = 0;
-  /** Null between two batches. */
-  private batchStart: number | null = null;
-
-  constructor(private readonly sink: ByteSink) {}
+  constructor(
+    private readonly sink: ByteSink,
+    private readonly crc: Uint32Array,
+    private writtenBytes = 0,
+    /** Null between two batches. */
+    private batchStart: number | null = null,
+  ) {}
 
   write(bytes: Uint8Array): boolean {
     if (this.batchStart === null) {
@@ -115,6 +135,10 @@ class BatchPacker implements Packer {
     const line = new Uint8Array(OWN_LINE_BYTES_MAX);
     this.put(line.subarray(0, writeCrcLine(line, 0, this.crc, this.writtenBytes - this.batchStart)));
     this.batchStart = null;
+  }
+
+  handOver(): PackerState {
+    return { crc: [...this.crc], writtenBytes: this.writtenBytes, batchStart: this.batchStart };
   }
 
   private put(bytes: Uint8Array): boolean {

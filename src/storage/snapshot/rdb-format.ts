@@ -68,6 +68,11 @@ export class RdbFormat extends PartFormat implements SnapshotFormat {
     this.writer.version = options.version;
   }
 
+  /** @internal */
+  setCompressing(compresses: boolean): void {
+    this.writer.compresses = compresses;
+  }
+
   begin(out: Output): void {
     const writer = this.over(out);
     const { aux, functions } = this.options;

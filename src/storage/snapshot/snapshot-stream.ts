@@ -15,8 +15,12 @@ export interface Snapshot {
   readonly isWalking: boolean;
   readonly keysDone: number;
   readonly keysTotal: number;
-  /** The maximum memory that pre-images and marks have used. */
+  /** The maximum memory that it has used: for pre-images, marks, output that waits, and its thread. */
   readonly preImageBytes: number;
+  /** @internal The same memory now. */
+  readonly memoryBytes?: number;
+  /** @internal Gives up its second thread if the machine has no other core for clients. */
+  freeCore?(): void;
   /** @internal The bytes that wait in memory, and those that the receiver has taken. */
   readonly backlog?: { readonly bytes: number; readonly progress: number };
   /** @internal Whether it has failed for a reason within the process, and not of the disk or the data. A new attempt may succeed. */
@@ -55,6 +59,9 @@ export class SnapshotStream implements Snapshot {
       get isBehind() {
         return sink.isBehind;
       },
+      get waitingBytes() {
+        return sink.waitingBytes ?? 0;
+      },
       write: (bytes) => {
         this.writtenBytes += bytes.length;
         return sink.write(bytes);
@@ -72,6 +79,16 @@ export class SnapshotStream implements Snapshot {
   }
 
   /** @internal */
+  get memoryBytes(): number {
+    return this.packing.memoryBytes;
+  }
+
+  /** @internal */
+  freeCore(): void {
+    this.packing.freeCore();
+  }
+
+  /** @internal */
   get backlog(): { bytes: number; progress: number } {
     const { waitingBytes = 0 } = this.sink;
     return { bytes: waitingBytes + (this.packing.walk?.waitingBytes ?? 0), progress: this.writtenBytes - waitingBytes };
@@ -79,7 +96,7 @@ export class SnapshotStream implements Snapshot {
 
   run(isTimeUp: () => boolean): void {
     if (!this.isWalking) return;
-    this.preImageBytes = Math.max(this.preImageBytes, this.packing.walk?.earlyBytes ?? 0);
+    this.preImageBytes = Math.max(this.preImageBytes, this.memoryBytes);
     try {
       this.packing.run(isTimeUp);
     } catch (error) {

@@ -32,13 +32,14 @@ import type { Database } from '../database';
 import type { Keyspace, KeyspaceObserver } from '../keyspace';
 import { memoryUsage } from '../memory-usage';
 import type { Address } from '../memory/arena';
-import { loadBlocks } from '../memory/prefetch';
+import { loadBytes } from '../memory/prefetch';
 import { TYPE_STRING } from '../memory/records';
 import type { KeyIndex } from '../tables/key-index';
 import { HASH_LIMIT } from '../tables/tables';
 import { PartFormat, type SnapshotFormat } from './format';
 import { LARGE_LIMITS, WHOLE_BYTES_MAX, type Frozen, type LargeLimits } from './frozen';
 import { Marks } from './marks';
+import { PART_ENTRIES, TablePart } from './table-part';
 import type { Walk } from './walks';
 
 /** A database as it was at the beginning. */
@@ -53,12 +54,14 @@ interface WalkedDatabase {
   isPassed: boolean;
 }
 
-/** The keys of a page are written without a check of the clock, unless their output exceeds this size. */
-const PAGE_BYTES_MAX = 128 * 1024;
+/** The processor fetches the rest of a longer record ahead by itself. */
+const LOADED_BYTES_MAX = 512;
 /** Approximate memory of a mark. */
 const MARK_BYTES = 8;
 /** Approximate memory of the objects of a frozen value (measured). */
 const FROZEN_BYTES = 3 * 1024;
+/** While more values than this are frozen, the limits `crowded` apply. */
+const CROWDED_FROM_VALUES = 256;
 /** The size of a value with few elements is estimated from so many of them. */
 const SAMPLES = 4;
 const ALL_ARE_LARGE: LargeLimits = { elements: 1, nodes: 1, streamNodes: 1 };
@@ -90,8 +93,11 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
   private frozenAsideBytes = 0;
   private markCount = 0;
   private failure: Error | null = null;
-  private readonly hashes: number[] = [];
-  private readonly records: Address[] = [];
+  private readonly part = new TablePart((out, record) => {
+    const { database, index } = this.databases[this.at];
+    this.write(out, database, index, record);
+    return this.waiting.length === 0;
+  });
   private readonly found: Address[] = [];
 
   /** `chosen`: by slot, 1 if the slot is walked; null for all slots. */
@@ -157,7 +163,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
       } else if (this.at === this.databases.length) {
         break;
       } else {
-        this.walkPage(this.databases[this.at]);
+        this.walkKeys(this.databases[this.at], isTimeUp);
       }
       if (isTimeUp()) return false;
     }
@@ -202,50 +208,21 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
 
   // ── in order ─────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Writes a page of keys. The page is then passed, unless its output was too large. */
-  private walkPage(walked: WalkedDatabase): void {
+  /** Writes the next few keys. */
+  private walkKeys(walked: WalkedDatabase, isTimeUp: () => boolean): void {
     const { keys } = walked;
     while (keys.count(this.slot) === 0 || !this.isChosen(walked, this.slot)) {
       this.passSlot(walked);
       if (walked.isPassed) return;
     }
-    const { slot, hashes, records, out } = this;
+    const { slot, part, out } = this;
     if (this.outDatabase !== walked.index) this.selectIn(out, walked);
-    const page = keys.pageOf(slot, this.hash);
-    const count = keys.pages.read(page, hashes, records);
-    // The records are prefetched together, so that the waits for main memory overlap. One after the other,
-    // these waits take a quarter of the time of a walk (measured).
-    loadBlocks(this.keyspace.arena, records, 0, count);
-    const marks = walked.marks[slot];
-    const bytesBefore = out.length;
-    for (let i = 0; i < count; i++) {
-      if (hashes[i] < this.hash || (marks !== null && marks.has(hashes[i]))) continue;
-      this.write(out, walked.database, walked.index, records[i]);
-      if (out.length - bytesBefore > PAGE_BYTES_MAX && this.stopInPage(walked, i + 1, count)) return;
-    }
-    this.hash = keys.pageEnd(page, this.hash);
+    part.end = keys.collect(slot, this.hash, PART_ENTRIES, part.addresses, part.hashes);
+    // The waits for main memory overlap if nothing else is done between them.
+    const { arena, records } = this.keyspace;
+    for (const record of part.addresses) loadBytes(arena, record, Math.min(records.sizeOf(record), LOADED_BYTES_MAX));
+    this.hash = part.writeTo(out, walked.marks[slot], isTimeUp);
     if (this.hash >= HASH_LIMIT) this.passSlot(walked);
-  }
-
-  /**
-   * Marks the keys of the page that are already written, so that the walk can continue with the others later.
-   * Returns false if none are left.
-   */
-  private stopInPage(walked: WalkedDatabase, done: number, count: number): boolean {
-    if (done === count) return false;
-    const { hashes, slot, hash } = this;
-    for (let i = done; i < count; i++) {
-      // Keys with the same hash share a mark, so they must be written together.
-      if (hashes.indexOf(hashes[i]) < done) this.writeUnlessMarked(walked, i);
-    }
-    for (let i = 0; i < done; i++) if (hashes[i] >= hash) this.mark(walked, slot, hashes[i]);
-    return true;
-  }
-
-  private writeUnlessMarked(walked: WalkedDatabase, i: number): void {
-    if (this.hashes[i] >= this.hash && walked.marks[this.slot]?.has(this.hashes[i]) !== true) {
-      this.write(this.out, walked.database, walked.index, this.records[i]);
-    }
   }
 
   /** Returns whether the hash was not marked before. */
@@ -305,9 +282,12 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     const { parts, rdb } = keyspace.types.of(record);
     if (parts === null || (rdb.module !== null && format.part === undefined)) return null;
     const source = { keyspace, format, databaseIndex, record };
-    const frozen = parts.freeze(keyspace.types.open(database, record), this.limits, source);
-    if (frozen !== null || memoryUsage(source, database, record, SAMPLES) <= WHOLE_BYTES_MAX) return frozen;
-    return parts.freeze(keyspace.types.open(database, record), { ...this.limits, ...ALL_ARE_LARGE }, source);
+    const limits = this.frozen.size > CROWDED_FROM_VALUES ? (this.limits.crowded ?? this.limits) : this.limits;
+    const frozen = parts.freeze(keyspace.types.open(database, record), limits, source);
+    // The value of a module is one string in an RDB, which can be compressed only as a whole.
+    const bytesMax = (rdb.module === null ? limits.collectionBytes : null) ?? WHOLE_BYTES_MAX;
+    if (frozen !== null || memoryUsage(source, database, record, SAMPLES) <= bytesMax) return frozen;
+    return parts.freeze(keyspace.types.open(database, record), { ...limits, ...ALL_ARE_LARGE }, source);
   }
 
   private selectIn(out: Output, walked: WalkedDatabase): void {

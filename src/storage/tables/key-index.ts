@@ -178,8 +178,8 @@ export class KeyIndex {
   }
 
   /** `Tables.collect` for the table of one slot, which must not be empty. */
-  collect(slot: number, from: number, limit: number, records: Address[]): number {
-    return this.tables.collect(this.words, slot * TABLE_WORDS, from, limit, records);
+  collect(slot: number, from: number, limit: number, records: Address[], hashes?: number[]): number {
+    return this.tables.collect(this.words, slot * TABLE_WORDS, from, limit, records, hashes);
   }
 
   /** `Tables.relocate` for the table of one slot. */

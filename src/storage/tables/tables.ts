@@ -235,9 +235,9 @@ export class Tables {
   /**
    * Collects entries of the page that contains `from`, with hashes of at least `from`, in order of hash: about
    * `limit` entries, but always all entries of one hash. Their addresses replace the contents of `addresses`.
-   * Returns the position for the next call; HASH_LIMIT after the last page.
+   * `hashes` gets their hashes. Returns the position for the next call; HASH_LIMIT after the last page.
    */
-  collect(words: Uint32Array, at: number, from: number, limit: number, addresses: Address[]): number {
+  collect(words: Uint32Array, at: number, from: number, limit: number, addresses: Address[], hashes?: number[]): number {
     const page = this.pageOf(words, at, from);
     const entries = this.arena.u32s[page >>> SEGMENT_SHIFT];
     const base = (page & SEGMENT_MASK) << 1;
@@ -253,6 +253,7 @@ export class Tables {
     let taken = Math.min(limit, sorted);
     while (taken > 0 && taken < sorted && entries[sortedEntry(taken)] === entries[sortedEntry(taken - 1)]) taken++;
     for (let i = 0; i < taken; i++) addresses[i] = entries[sortedEntry(i) + 1];
+    if (hashes !== undefined) for (let i = 0; i < taken; i++) hashes[i] = entries[sortedEntry(i)];
     if (addresses.length !== taken) addresses.length = taken;
     loadBlocks(this.arena, addresses, 0, taken);
     return taken < sorted ? entries[sortedEntry(taken)] : from + width + 1;

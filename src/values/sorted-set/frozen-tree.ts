@@ -7,13 +7,13 @@
  */
 import { Bytes, copyBytes, widen, type Output } from '../../base';
 import type { Address } from '../../storage/memory/arena';
-import { Frozen, type FrozenSource } from '../../storage/snapshot/frozen';
+import { Frozen, STEP_BYTES, type FrozenSource } from '../../storage/snapshot/frozen';
 import { Marks } from '../../storage/snapshot/marks';
 import { compareBytes } from '../../storage/structures/members';
 import type { TreeCursor } from '../../storage/structures/tree-cursor';
 import { SortedRoots } from './sorted-roots';
 
-/** The clock is checked after this many members. */
+/** The clock is checked after this many members, or earlier if they are long. */
 const MEMBERS_AT_ONCE = 64;
 const NAME_BYTES_MIN = 64;
 
@@ -49,13 +49,15 @@ export class FrozenTree extends Frozen {
     if (this.hasBegun) roots.seekMember(this.root, this.score, this.name, cursor);
     else roots.seekEnd(this.root, cursor);
     let left = MEMBERS_AT_ONCE;
+    let stepEnd = out.length + STEP_BYTES;
     while (cursor.previous()) {
       const { member } = cursor;
       const name = roots.name(member, view);
       const isMarked = marks.count > 0 && marks.has(keyspace.hash.of(name.buffer, name.start, name.end));
       if (!isMarked) this.write(out, member);
-      if (--left > 0) continue;
+      if (--left > 0 && out.length <= stepEnd) continue;
       left = MEMBERS_AT_ONCE;
+      stepEnd = out.length + STEP_BYTES;
       this.remember(member);
       if (isTimeUp()) return false;
     }

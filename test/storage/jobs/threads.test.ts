@@ -9,11 +9,12 @@ import { afterEach, beforeAll, describe, expect, test, vi } from 'vitest';
 import { Output, realWorld } from '../../../src/base';
 import { startServer } from '../../../src/nodes/server/start-server';
 import { WorkerJobs } from '../../../src/nodes/server/persistence/worker-jobs';
-import { RdbFormat, SnapshotStream, SnapshotWalk, type Job, type JobThread } from '../../../src/storage';
+import { RdbFormat, SnapshotFile, SnapshotStream, SnapshotWalk, type Job, type JobThread } from '../../../src/storage';
 import { AofInspection } from '../../../src/storage/aof/inspection';
 import { Expansion } from '../../../src/storage/rdb/expansion';
 import { itemLayouts } from '../../../src/storage/rdb/layouts';
 import { packerOf } from '../../../src/storage/snapshot/packers';
+import { Packing } from '../../../src/storage/snapshot/packing';
 import { build, connectTo } from '../../harness/daemon';
 import { makeFolder } from '../../harness/folder';
 import { until } from '../../harness/until';
@@ -31,6 +32,8 @@ afterEach(async () => {
 /** Gives every job a thread, whatever its size, and returns the kinds of those that have started. */
 function useThreads(started: (thread: JobThread, job: Job) => void = () => undefined): string[] {
   const kinds: string[] = [];
+  // The requests of a test must not make a snapshot give its thread up.
+  for (const { prototype } of [SnapshotFile, SnapshotStream]) vi.spyOn(prototype, 'freeCore').mockReturnValue();
   vi.spyOn(WorkerJobs.prototype, 'start').mockImplementation(function (this: WorkerJobs, job) {
     const thread = start.call(this, job, Infinity);
     if (thread === null) return null;
@@ -145,6 +148,25 @@ describe.runIf(availableParallelism() > 1)('with a second thread', () => {
     expect(kinds).toEqual(['pack']);
     expect(results[1].equals(results[0])).toBe(true);
     expect(results[0].length < 10e6).toBe(compresses);
+  });
+
+  test.each([
+    ['BGSAVE', {}],
+    ['BGREWRITEAOF', { appendonly: 'yes', 'aof-use-rdb-preamble': 'no' }],
+  ])('%s goes on in line when its thread hands over in the middle', async (command, settings) => {
+    const { digest, dir, server } = await filled(settings);
+    const handOver = vi.spyOn(Packing.prototype as unknown as { packerInLine(state?: object): unknown }, 'packerInLine');
+    const { run } = Packing.prototype;
+    vi.spyOn(Packing.prototype, 'run').mockImplementation(function (this: Packing, isTimeUp) {
+      if (this.walk!.keysDone > DOCUMENTS / 4) this.freeCore();
+      run.call(this, isTimeUp);
+    });
+    useThreads((thread) => Object.assign(thread, { takesLastCore: true }));
+    await server.finish(command);
+    expect(handOver.mock.calls).toEqual([[expect.objectContaining({ crc: expect.any(Array) })]]);
+    expect(Number(/_last_cow_size:([1-9]\d*)/.exec(await server.info())![1])).toBeGreaterThan(24 * 2 ** 20);
+    await server.stop();
+    expect(await (await open(dir, settings)).digest()).toBe(digest);
   });
 
   test('the packer compresses each string as the writer does, however the pieces are cut', async () => {

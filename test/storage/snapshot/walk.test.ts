@@ -8,6 +8,7 @@ import { NO_EXPIRY, Strings, type Keyspace } from '../../../src/storage';
 import { RDB_VERSION_PACKED_SETS } from '../../../src/storage/rdb/format';
 import { LARGE_LIMITS } from '../../../src/storage/snapshot/frozen';
 import { RdbFormat } from '../../../src/storage/snapshot/rdb-format';
+import { TransferFormat } from '../../../src/storage/snapshot/transfer-format';
 import { SnapshotWalk } from '../../../src/storage/snapshot/walk';
 import { Hash } from '../../../src/values/hash/hash';
 import { SortedSet } from '../../../src/values/sorted-set/sorted-set';
@@ -158,6 +159,47 @@ describe('a walk', () => {
     while (!walk.run(ALWAYS));
     walk.out.clear();
     expect(walk.earlyBytes).toBe(0);
+  });
+
+  test('writes changed values whole while many are frozen, so that their objects do not pile up', () => {
+    const { keyspace } = keyspaceOf(0);
+    const database = keyspace.database(0);
+    const hash = new Hash(keyspace);
+    const names = Array.from({ length: 400 }, (_, i) => Bytes.of(`hash:${i}`));
+    const set = (name: Bytes, field: number, text: string): void => {
+      hash.open(database, name, database.find(name));
+      hash.set(Bytes.of(`field:${field}`), Bytes.of(text));
+    };
+    for (const name of names) for (let field = 0; field < 520; field++) set(name, field, 'old');
+    const walk = new SnapshotWalk(keyspace, new TransferFormat(keyspace));
+    for (const name of names) set(name, 0, 'new');
+    const frozen = names.filter((name) => keyspace.walks.isFrozen(keyspace.records.root(database.find(name))));
+    expect(frozen.length).toBe(257);
+    expect(walk.keysDone).toBe(names.length);
+    walk.abandon();
+  });
+
+  test('writes only a few kilobytes in a step, whatever has the long elements', () => {
+    const { keyspace, strings } = keyspaceOf(0);
+    const database = keyspace.database(0);
+    const [hash, sorted] = [new Hash(keyspace), new SortedSet(keyspace)];
+    hash.open(database, Bytes.of('hash'), 0);
+    sorted.open(database, Bytes.of('sorted'), 0);
+    for (let i = 0; i < 600; i++) {
+      const text = Bytes.of(String(i).padEnd(2000));
+      hash.set(Bytes.of(`field:${i}`), text);
+      sorted.add(i, text);
+      strings.set(database, Bytes.of(`{one slot}:${i}`), text, NO_EXPIRY);
+    }
+    const options = { compresses: false, version: RDB_VERSION_PACKED_SETS, aux: [], functions: [] };
+    const walk = new SnapshotWalk(keyspace, new RdbFormat(keyspace, options));
+    const steps: number[] = [];
+    for (let isDone = false; !isDone;) {
+      isDone = walk.run(ALWAYS);
+      steps.push(walk.out.take().length);
+    }
+    expect(sum(steps)).toBeGreaterThan(3 * 600 * 2000);
+    expect(Math.max(...steps)).toBeLessThan(12_000);
   });
 
   test('that is abandoned leaves no memory allocated', () => {

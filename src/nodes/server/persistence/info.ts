@@ -1,8 +1,8 @@
 /**
  * The section "persistence" of INFO, with Redis' fields.
  *
- * This server never forks. Fields about forks and copy-on-write describe snapshots and their pre-images, which are the
- * only extra memory that a snapshot needs.
+ * This server never forks. Fields about forks and copy-on-write describe snapshots and all the extra memory
+ * that they take.
  */
 import { fixed, type Fields } from '../../../parts/metrics';
 import type { DataNode } from '../data-node';
@@ -35,7 +35,7 @@ export function persistenceFields(node: DataNode): Fields {
     loading: state.loading,
     async_loading: state.async_loading,
     current_cow_peak: run?.preImageBytes ?? 0,
-    current_cow_size: run?.preImageBytes ?? 0,
+    current_cow_size: run?.memoryBytes ?? 0,
     current_cow_size_age: 0,
     current_fork_perc: fixed(run === null || run.keysTotal === 0 ? 0 : (run.keysDone * 100) / run.keysTotal),
     current_save_keys_processed: run?.keysDone ?? 0,

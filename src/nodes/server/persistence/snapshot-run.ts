@@ -1,41 +1,45 @@
 /**
  * SnapshotRun: makes one snapshot, for a file or for replicas, in slices between the turns of the event loop.
  *
- * A slice takes about a quarter of a millisecond, after the replies of a turn have left. While no client sends commands,
- * slices follow each other without a pause. While clients are busy, a pause of 1 ms follows each half millisecond of work.
- * Without the pause, clients compete with the snapshot for CPU: with 20,000 operations a second on two cores, half of
- * them waited 1.3 ms instead of 0.3 (measured).
+ * A slice runs after the replies of a turn have left, and the next one follows as soon as the sockets were polled. It is
+ * about as long as the kernel needs to wake a sleeping server, so a request hardly notices it. If the turns of clients are
+ * long, a slice grows with them, so that the snapshot ends under any load.
  *
  * If clients write faster than the snapshot proceeds, memory fills with pre-images. Then the throttle lets them wait,
- * and slices get longer and follow each other without a pause.
+ * and slices have their full length.
  */
-import type { Snapshot } from '../../../storage';
-import type { World } from '../../../base';
+import type { Keyspace, Snapshot } from '../../../storage';
+import { MIB, type World } from '../../../base';
 import type { Turn } from '../../../net';
 import type { Throttle } from '../memory/throttle';
 import type { Statistics } from '../statistics';
 
-const SLICE_MS = 0.25;
-/**
- * With at most so many commands from one pause to the next, a request waits mostly for the slice, which is then shorter.
- * Under more load the turns are long, and short slices would only delay the snapshot.
- */
-const LIGHT_LOAD = { commandsMax: 64, sliceMs: 0.08 };
-/** While clients are busy, a pause follows so much work. */
-const WORK_MS = 0.5;
-const PAUSE_MS = 1;
-/** Duration of a slice while writers wait. */
-const PRESSED_SLICE_MS = 2;
-/**
- * A shorter slice means that the snapshot waits for the disk or for a replica. Then the next slice comes after
- * WAIT_MS.
- */
-const IDLE_SLICE_MS = 0.05;
+const SLICE_MS_MIN = 0.025;
+const SLICE_MS_MAX = 2;
+/** Without clients, a slice is so long that polling the sockets costs next to nothing. */
+const IDLE_SLICE_MS = 0.15;
+/** A slice takes this share of the time since the last one. */
+const TURN_SHARE = 1 / 4;
+/** A snapshot that waits for the disk, its thread or a replica gets the next slice after this time. */
 const WAIT_MS = 1;
+/**
+ * If two threads of a snapshot take all cores, requests wait for time slices of the kernel: a median of 0.65 ms instead
+ * of 0.03 (measured). So under a light load the main thread does all the work. Under a heavy one it has no time for that.
+ */
+const LIGHT_LOAD = { periodMs: 20, commandsMin: 10, commandsMax: 800 };
+
+/** The limit of the backlog is this share of the data, but at least so many bytes. The throttle may have a lower one. */
+const BACKLOG = { share: 1 / 50, bytesMin: 48 * MIB };
+
+/** How long a slice of background work may be, if the clients have had so much time since the last one. */
+export function sliceMsAfter(turnMs: number): number {
+  return Math.min(SLICE_MS_MAX, Math.max(SLICE_MS_MIN, turnMs * TURN_SHARE));
+}
 
 /** What a snapshot run uses of the node. */
 export interface SnapshotHost {
   readonly world: World;
+  readonly keyspace: Keyspace;
   readonly turn: Turn;
   readonly statistics: Statistics;
   readonly throttle: Pick<Throttle, 'add' | 'level'>;
@@ -45,12 +49,13 @@ export class SnapshotRun {
   readonly beganMs: number;
   private readonly snapshot: Snapshot;
   private isOver = false;
-  private sliceMs = LIGHT_LOAD.sliceMs;
   private sliceEndMs = 0;
-  /** The count of commands when a pause was last considered. */
-  private commandsSeen = 0;
-  /** The time of the slices since the count was read. */
-  private workedMs = 0;
+  /** When the last slice has ended; Infinity if the snapshot has waited since then. */
+  private pausedMs = Infinity;
+  /** The time and the count of commands at which the present period of LIGHT_LOAD began. */
+  private period: { readonly beganMs: number; readonly commands: number };
+  /** Whether the last period had a command. */
+  private hasClients = true;
   private readonly isTimeUp = (): boolean => this.node.world.clock.monotonicMs() >= this.sliceEndMs;
   private readonly runSlice = (): void => this.slice();
 
@@ -70,15 +75,17 @@ export class SnapshotRun {
   ) {
     const { clock, timers } = node.world;
     this.beganMs = clock.monotonicMs();
+    this.period = { beganMs: this.beganMs, commands: node.statistics.commands };
     this.snapshot = begin((error) => {
       if (this.isOver) return;
       this.isOver = true;
       done(error);
     });
+    const backlogBytesMax = Math.max(BACKLOG.bytesMin, node.keyspace.arena.usedBytes * BACKLOG.share);
     node.throttle.add({
       part: 'snapshots',
       patience: 2 ** givenUpBefore,
-      read: (bytesMax) => (this.isOver ? null : { bytes: 0, progress: 0, ...this.snapshot.backlog, bytesMax }),
+      read: (bytesMax) => (this.isOver ? null : { bytes: 0, progress: 0, ...this.snapshot.backlog, bytesMax: Math.min(bytesMax, backlogBytesMax) }),
     });
     timers.endOfTurn(this.runSlice);
   }
@@ -96,7 +103,11 @@ export class SnapshotRun {
     return this.snapshot.isGivenUp === true;
   }
 
-  /** The most memory that pre-images have needed. */
+  get memoryBytes(): number {
+    return this.snapshot.memoryBytes ?? 0;
+  }
+
+  /** The peak of `memoryBytes`. */
   get preImageBytes(): number {
     return this.snapshot.preImageBytes;
   }
@@ -116,25 +127,24 @@ export class SnapshotRun {
     node.turn.flush();
     const startMs = clock.monotonicMs();
     const isPressed = node.throttle.level !== 'nobody';
-    this.sliceEndMs = startMs + (isPressed ? PRESSED_SLICE_MS : this.sliceMs);
+    const sliceMs = this.hasClients ? sliceMsAfter(startMs - this.pausedMs) : IDLE_SLICE_MS;
+    this.sliceEndMs = startMs + (isPressed ? SLICE_MS_MAX : sliceMs);
+    if (startMs - this.period.beganMs >= LIGHT_LOAD.periodMs) this.endPeriod(startMs, isPressed);
     snapshot.run(this.isTimeUp);
-    const durationMs = clock.monotonicMs() - startMs;
-    node.statistics.sawTurn(durationMs);
+    const endMs = clock.monotonicMs();
+    node.statistics.sawTurn(endMs - startMs);
     if (this.isOver || !snapshot.isWalking) return;
-    this.workedMs += durationMs;
-    if (durationMs < IDLE_SLICE_MS) timers.after(WAIT_MS, this.runSlice, true);
-    else if (!isPressed && this.takePause()) timers.after(PAUSE_MS, this.runSlice, true);
+    const isWaiting = endMs - startMs < SLICE_MS_MIN;
+    this.pausedMs = isWaiting ? Infinity : endMs;
+    if (isWaiting) timers.after(WAIT_MS, this.runSlice, true);
     else timers.endOfTurn(this.runSlice);
   }
 
-  /** Returns whether a pause is due, and then counts the work anew. */
-  private takePause(): boolean {
-    if (this.workedMs < WORK_MS) return false;
+  private endPeriod(nowMs: number, isPressed: boolean): void {
     const { commands } = this.node.statistics;
-    const isBusy = commands !== this.commandsSeen;
-    this.sliceMs = isBusy && commands - this.commandsSeen <= LIGHT_LOAD.commandsMax ? LIGHT_LOAD.sliceMs : SLICE_MS;
-    this.commandsSeen = commands;
-    this.workedMs = 0;
-    return isBusy;
+    const count = commands - this.period.commands;
+    if (!isPressed && count >= LIGHT_LOAD.commandsMin && count <= LIGHT_LOAD.commandsMax) this.snapshot.freeCore?.();
+    this.hasClients = count > 0;
+    this.period = { beganMs: nowMs, commands };
   }
 }

@@ -88,6 +88,8 @@ export class WorkerJobs implements JobThreads {
 class WorkerJob implements JobThread {
   readonly input = new BlockQueue();
   readonly output = new BlockQueue();
+  readonly memoryBytes = THREAD_BYTES;
+  readonly takesLastCore = availableParallelism() <= 2;
   private readonly status = new JobStatus();
   private readonly worker: Worker;
   private isStopped = false;

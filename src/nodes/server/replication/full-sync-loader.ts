@@ -21,6 +21,7 @@ import type { DataNode } from '../data-node';
 import type { LoadingProgress } from '../persistence/loading';
 import { pathIn } from '../persistence/paths';
 import { takeMarks } from '../persistence/snapshot-options';
+import { sliceMsAfter } from '../persistence/snapshot-run';
 
 export type FullSyncMode = 'file' | 'stream' | 'shadow';
 
@@ -38,9 +39,8 @@ export interface FullSyncListener {
   done(error: Error | null, streamDatabase: number): void;
 }
 
-/** Duration of a slice while clients get -LOADING, and while the old data still serve. */
+/** Duration of a slice while clients get -LOADING. */
 const SLICE_MS = 4;
-const ASYNC_SLICE_MS = 2;
 /** How many bytes may wait to be loaded. More are accepted only if the loader cannot continue without them. */
 const BUFFERED_BYTES_MAX = 1024 * 1024;
 const LOADER_OPTIONS = { keepsExpired: true, dividesValues: true, stringBytesMax: 2 ** 32 - 1 };
@@ -215,7 +215,6 @@ export class FullSyncLoader implements LoadingProgress {
   }
 
   private checkFile(trial: RdbLoader): void {
-    this.sliceEndMs = this.node.world.clock.monotonicMs() + ASYNC_SLICE_MS;
     try {
       if (!this.step(trial)) return this.scheduleSlice();
       if (trial.position < this.totalOfFile()) throw trailingBytes(trial);
@@ -242,10 +241,11 @@ export class FullSyncLoader implements LoadingProgress {
   }
 
   private slice(): void {
-    if (this.trial !== null) return this.checkFile(this.trial);
-    const { feed, loader, node } = this;
-    const { clock } = node.world;
-    this.sliceEndMs = clock.monotonicMs() + (node.states.isAsyncLoading ? ASYNC_SLICE_MS : SLICE_MS);
+    const { feed, loader, node, trial } = this;
+    const nowMs = node.world.clock.monotonicMs();
+    const isServing = trial !== null || node.states.isAsyncLoading;
+    this.sliceEndMs = nowMs + (isServing ? sliceMsAfter(nowMs - this.sliceEndMs) : SLICE_MS);
+    if (trial !== null) return this.checkFile(trial);
     node.keyspace.setTime(node.clock.wallMs());
     const isDone = this.step(loader!);
     if (feed !== null && !feed.isEnded && (loader!.isStarved || feed.bufferedBytes <= BUFFERED_BYTES_MAX)) {
