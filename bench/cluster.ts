@@ -229,7 +229,7 @@ async function cpuMicrosPerOperation(side: Side, command: string, pipeline: numb
 }
 
 /** Resolves with the masters, followed by their replicas, when those are in sync. */
-async function startValkeyCluster(valkey: Program, appendonly: string, masters = 2): Promise<ServerProcess[]> {
+export async function startValkeyCluster(valkey: Program, appendonly: string, masters = 2): Promise<ServerProcess[]> {
   const busPorts = Array.from({ length: 2 * masters }, () => freePort());
   const nodes: ServerProcess[] = [];
   for (const busPort of busPorts) {

@@ -56,11 +56,13 @@ import { benchZone } from './size/lost-zone';
 import { benchMachines } from './size/machines';
 import { benchHuge } from './size/one-node';
 import { benchSnapshot } from './snapshot';
+import { benchQuiet } from './snapshot-quiet';
 import { machine, type Options, renderReport, type Report } from './table';
 import { benchTestKit } from './test-kit';
 import { benchTenants } from './tenants';
 import { benchTurns } from './turns';
 import { benchUnusual } from './unusual';
+import { benchWays } from './ways';
 import { benchWide } from './wide';
 
 const PUBLISHED_NAMES = [...PUBLISHED.keys()].join(', ');
@@ -74,6 +76,8 @@ Questions
   quorum       three times slotcache node: CPU and latency of writes that wait for a replica, beside Valkey with WAIT
   tails        p99.9 in the first seconds, after a promotion, and while a server grows or evicts, beside Valkey
   saving       p99.9 during the first save of ten million keys, beside the time before it and Valkey
+  quiet        the median request during a save, and its duration, beside Valkey; the memory of a save whose values change
+  ways         CPU of small and large commands through each way into a cluster, beside a Valkey Cluster
   unusual      CPU with unusual data and settings: cache-server and Redis
   server       CPU per operation: cache-server with both transports, Redis and Valkey
   proxy        CPU per operation: cache-proxy with both transports and twemproxy
@@ -129,7 +133,7 @@ The other benches only print their result.
 
 Options
   --quick      fewer requests and keys: for a first impression, not for publication
-  --only TEXT  for basket, unusual, tails and cliffs: the workloads whose name contains TEXT; may be repeated
+  --only TEXT  for basket, unusual, quiet, ways, tails and cliffs: the workloads whose name contains TEXT; may be repeated
                for cluster: idle, proxy, file, direct, clients, clients-file or failover
                for quorum: the columns default, async, wait or valkey
                for machines: reboot, crash, dump, move or restart
@@ -175,6 +179,8 @@ const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['quorum', benchQuorum],
   ['tails', benchTails],
   ['saving', benchSaving],
+  ['quiet', benchQuiet],
+  ['ways', benchWays],
   ['unusual', benchUnusual],
   ['server', benchServer],
   ['proxy', benchProxy],

@@ -99,7 +99,9 @@ export class Packing {
   /** The memory that the snapshot takes now: old values, marks, output that waits, and the thread. */
   get memoryBytes(): number {
     const { keyspace, sink, thread, walk } = this;
-    return (walk?.earlyBytes ?? 0) + keyspace.walks.retainedBytes + (sink.waitingBytes ?? 0) + (thread?.memoryBytes ?? 0);
+    return (
+      (walk?.earlyBytes ?? 0) + keyspace.walks.retainedBytes + (sink.waitingBytes ?? 0) + (thread?.memoryBytes ?? 0)
+    );
   }
 
   /** Works until `isTimeUp`, or until it would have to wait. After an error, the caller must abandon it. */

@@ -237,7 +237,14 @@ export class Tables {
    * `limit` entries, but always all entries of one hash. Their addresses replace the contents of `addresses`.
    * `hashes` gets their hashes. Returns the position for the next call; HASH_LIMIT after the last page.
    */
-  collect(words: Uint32Array, at: number, from: number, limit: number, addresses: Address[], hashes?: number[]): number {
+  collect(
+    words: Uint32Array,
+    at: number,
+    from: number,
+    limit: number,
+    addresses: Address[],
+    hashes?: number[],
+  ): number {
     const page = this.pageOf(words, at, from);
     const entries = this.arena.u32s[page >>> SEGMENT_SHIFT];
     const base = (page & SEGMENT_MASK) << 1;

@@ -155,7 +155,10 @@ describe.runIf(availableParallelism() > 1)('with a second thread', () => {
     ['BGREWRITEAOF', { appendonly: 'yes', 'aof-use-rdb-preamble': 'no' }],
   ])('%s goes on in line when its thread hands over in the middle', async (command, settings) => {
     const { digest, dir, server } = await filled(settings);
-    const handOver = vi.spyOn(Packing.prototype as unknown as { packerInLine(state?: object): unknown }, 'packerInLine');
+    const handOver = vi.spyOn(
+      Packing.prototype as unknown as { packerInLine(state?: object): unknown },
+      'packerInLine',
+    );
     const { run } = Packing.prototype;
     vi.spyOn(Packing.prototype, 'run').mockImplementation(function (this: Packing, isTimeUp) {
       if (this.walk!.keysDone > DOCUMENTS / 4) this.freeCore();

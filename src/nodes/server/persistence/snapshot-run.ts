@@ -85,7 +85,10 @@ export class SnapshotRun {
     node.throttle.add({
       part: 'snapshots',
       patience: 2 ** givenUpBefore,
-      read: (bytesMax) => (this.isOver ? null : { bytes: 0, progress: 0, ...this.snapshot.backlog, bytesMax: Math.min(bytesMax, backlogBytesMax) }),
+      read: (bytesMax) =>
+        this.isOver
+          ? null
+          : { bytes: 0, progress: 0, ...this.snapshot.backlog, bytesMax: Math.min(bytesMax, backlogBytesMax) },
     });
     timers.endOfTurn(this.runSlice);
   }
