@@ -102,6 +102,20 @@ export class Tags {
     return ((await this.host.copies.find(COUNTER))?.read() as Stamp | undefined) ?? this.begin([]);
   }
 
+  /**
+   * The stamp for what was made without the cache at this wall time. Null if the server does not answer. Invalidations from
+   * before the creation of the cells are unknown, and count as none.
+   */
+  async stampAt(wallMs: number): Promise<Stamp | null> {
+    const { host } = this;
+    const now = await this.begin([]);
+    const cells = await host.send('GETRANGE', host.nameOf(CELLS), 2, 1 + STAMP_LENGTH).catch(host.report);
+    if (now === null || !isAtOrBefore(String(cells), now)) return null;
+    const then = now.slice(0, EPOCH_LENGTH) + String(Math.floor(wallMs)).padStart(COUNT_LENGTH, '0');
+    // The middle one is that time, kept between the creation and the present.
+    return [String(cells), then, now].sort()[1];
+  }
+
   /** Creates the mark if it is missing. Null if the server does not answer, or if an invalidation of this tag has failed. */
   async markOf(tag: string, keptMs = HOUR_MS): Promise<Stamp | null> {
     const { host } = this;

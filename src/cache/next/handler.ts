@@ -6,7 +6,11 @@
  */
 import type { Store } from './store';
 
-interface Context {
+export interface ServerOptions {
+  readonly serverDistDir: string;
+}
+
+export interface Context {
   readonly kind?: string;
   readonly revalidate?: number | false;
   readonly tags?: readonly string[];
@@ -14,17 +18,19 @@ interface Context {
   readonly cacheControl?: { readonly revalidate: number | false; readonly expire?: number | undefined };
 }
 
-interface Value {
+export interface Value {
   readonly kind: string;
-  readonly headers?: Readonly<Record<string, unknown>>;
+  readonly headers?: { readonly 'x-next-cache-tags'?: string };
+  readonly tags?: readonly string[];
   readonly pageData?: unknown;
   readonly revalidate?: number;
 }
 
-interface Page {
+export interface Page {
   readonly value: Value | null;
   readonly lastModified: number;
-  readonly cacheControl: Context['cacheControl'];
+  readonly isOfBuild?: boolean;
+  readonly cacheControl?: Context['cacheControl'];
 }
 
 /** The result of a function with 'use cache'. Its times are in seconds, except for `timestamp`. */
@@ -36,17 +42,16 @@ interface Result<Bytes> {
   readonly revalidate: number;
 }
 
-/** On Windows a build can have no local cache, and must not use that of production. */
-const storeModule =
-  process.env['NEXT_RUNTIME'] === 'edge'
-    ? null
-    : process.platform === 'win32' && process.env['NEXT_PHASE'] === 'phase-production-build'
-      ? null
-      : import('./store');
+const storeModule = process.env['NEXT_RUNTIME'] === 'edge' ? null : import('./store');
 const pendingResults = new Map<string, Promise<unknown>>();
+/** The methods for 'use cache' get no options. Next.js makes an instance before it calls them. */
+let firstServer: ServerOptions;
 
-async function withStore<Answer>(work: (store: Store) => Promise<Answer>): Promise<Answer | undefined> {
-  return (await storeModule)?.withStore(work);
+async function withStore<Answer>(
+  work: (store: Store) => Promise<Answer>,
+  server = firstServer,
+): Promise<Answer | undefined> {
+  return (await storeModule)?.withStore(server, work);
 }
 
 /** Next.js makes an instance for each request. */
@@ -54,39 +59,37 @@ export default class SlotcacheHandler {
   /** When this request may have begun to make each entry. */
   private readonly begunMs = new Map<string, number>();
 
-  constructor(private readonly options: { readonly serverDistDir: string }) {}
-
-  async get(key: string, { kind, revalidate, softTags = [], tags = [] }: Context): Promise<Page | null> {
-    const found = await withStore(async (store) => {
-      const page = await store.read<Page>(store.buildOf(this.options.serverDistDir) + key, [...tags, ...softTags]);
-      // Images have no tags, and their instance lives as long as the process.
-      if (kind !== 'IMAGE' && (page === null || !this.begunMs.has(key))) this.begunMs.set(key, await store.begin());
-      return page;
-    });
-    return found?.isStale ? overdue(found.data, revalidate || 1) : (found?.data ?? null);
+  constructor(private readonly server: ServerOptions) {
+    firstServer ??= server;
   }
 
-  async set(key: string, given: Value | null, { cacheControl, tags: ofFetch = [] }: Context): Promise<void> {
-    const ofPage = given?.headers?.['x-next-cache-tags'];
-    const tags = typeof ofPage === 'string' ? ofPage.split(',') : ofFetch;
-    // The props of a page reach the browser as JSON, whatever classes they have.
-    const value = given?.pageData ? { ...given, pageData: JSON.parse(JSON.stringify(given.pageData)) } : given;
+  async get(key: string, context: Context): Promise<Page | null> {
+    const found = await withStore(async (store) => {
+      const page = await store.readPage(this.server, key, context);
+      const isMissing = page === null || page.data.lastModified === -1;
+      // Images have no tags, and their instance lives as long as the process.
+      if (context.kind !== 'IMAGE' && (isMissing || !this.begunMs.has(key))) this.begunMs.set(key, await store.begin());
+      return page;
+    }, this.server);
+    return found?.isStale ? overdue(found.data, context.revalidate || 1) : (found?.data ?? null);
+  }
+
+  async set(key: string, value: Value | null, context: Context): Promise<void> {
     await withStore(async (store) => {
       const beganMs = this.begunMs.get(key) ?? (await store.begin());
       this.begunMs.delete(key);
-      const data: Page = { value, lastModified: performance.timeOrigin + performance.now(), cacheControl };
-      await store.write(store.buildOf(this.options.serverDistDir) + key, { data, tags, beganMs }, cacheControl?.expire);
-    });
+      await store.writePage(this.server, key, { value, beganMs }, context);
+    }, this.server);
   }
 
   async revalidateTag(tags: string | readonly string[], durations?: { readonly expire?: number }): Promise<void> {
     const graceSeconds = durations === undefined ? 0 : durations.expire;
-    await withStore((store) => Promise.all([tags].flat().map((tag) => store.revalidate(tag, graceSeconds))));
+    const revalidate = (store: Store) => Promise.all([tags].flat().map((tag) => store.revalidate(tag, graceSeconds)));
+    await withStore(revalidate, this.server);
   }
 
   resetRequestCache(): void {}
 
-  /** These keys name the code of their function, so a result may outlive its build. */
   static async get(key: string, softTags: readonly string[]): Promise<Result<ReadableStream> | undefined> {
     await pendingResults.get(key);
     const found = await withStore(async (store) => {

@@ -2,12 +2,15 @@
  * The files of two Next.js applications. Each page shows what the test's source has for its name, in an element `<i>`.
  * Static pages whose names differ only after a `~` have the same data.
  */
+const BUILT = JSON.stringify(['built', 'tag', 'path', 'profile', 'café', 'kept'].map((name) => ({ name })));
+
 const COMMON = {
   'source.js': `
     export async function ask(name, options) {
       return (await fetch(process.env.SOURCE + '/' + name, options)).text();
     }`,
   'app/layout.js': 'export default ({ children }) => <html><body>{children}</body></html>;',
+  'app/page.js': 'export default () => <i>{process.env.ONLY_IN_BUILD ?? "lacking"}</i>;',
   'app/revalidate/route.js': `
     import { revalidatePath, revalidateTag } from 'next/cache';
     export async function POST(request) {
@@ -18,9 +21,13 @@ const COMMON = {
     }`,
 };
 
+/** Every build has the same id, as if that were its commit. With `agentUpgrade`, Next.js would ask a server for advisories. */
 const configOf = (options: string) => `
   import { withSharedCache } from 'slotcache/cache';
-  export default withSharedCache({ output: 'standalone', outputFileTracingRoot: import.meta.dirname + '/..', ${options} });`;
+  export default withSharedCache({
+    output: 'standalone', outputFileTracingRoot: import.meta.dirname + '/..', generateBuildId: () => 'commit',
+    experimental: { agentUpgrade: false }, ${options}
+  });`;
 
 export const CLASSIC = {
   ...COMMON,
@@ -28,9 +35,9 @@ export const CLASSIC = {
   'middleware.js': 'export function middleware() {}',
   'app/static/[name]/page.js': `
     import { ask } from '../../../source';
-    export const generateStaticParams = () => [{ name: 'built' }];
+    export const generateStaticParams = () => ${BUILT};
     export default async function Page({ params }) {
-      const [name] = (await params).name.split('~');
+      const [name] = decodeURIComponent((await params).name).split('~');
       return <i>{await ask(name, { cache: 'force-cache', next: { tags: [name] } })}</i>;
     }`,
   'app/dynamic/[name]/page.js': `
@@ -46,6 +53,10 @@ export const CLASSIC = {
     export const dynamicParams = false;
     export const generateStaticParams = () => [{ name: 'one' }];
     export default async ({ params }) => <i>{(await params).name}</i>;`,
+  'app/handler/route.js': `
+    import { ask } from '../../source';
+    export const dynamic = 'force-static';
+    export const GET = async () => new Response('<i>' + (await ask('tag', { next: { tags: ['tag'] } })) + '</i>');`,
   'app/edge/route.js': `
     export const runtime = 'edge';
     export const GET = () => new Response('<i>edge</i>');`,
@@ -63,8 +74,19 @@ export const CLASSIC = {
     export const getStaticPaths = () => ({ paths: ['/props/listed'], fallback: false });
     export const getStaticProps = async ({ params }) => ({ props: { text: await ask(params.name) } });
     export default ({ text }) => <i>{text}</i>;`,
+  'pages/draft.js': `
+    import { ask } from '../source';
+    export const getStaticProps = async () => (process.env.ONLY_IN_BUILD ? { notFound: true } : { props: { text: await ask('draft') } });
+    export default ({ text }) => <i>{text}</i>;`,
+  'pages/timed.js': `
+    import { ask } from '../source';
+    export const getStaticProps = async () => ({ props: { text: await ask('timed') }, revalidate: 1 });
+    export default ({ text }) => <i>{text}</i>;`,
+  'pages/failing.js': `
+    export const getStaticProps = async () => ({ props: { text: process.env.ONLY_IN_BUILD.trim() }, revalidate: 1 });
+    export default ({ text }) => <i>{text}</i>;`,
   'pages/api/renew.js': `
-    export default async (request, response) => response.revalidate('/props/listed').then(() => response.end());`,
+    export default async ({ query }, response) => response.revalidate(query.path).then(() => response.end());`,
 };
 
 export const COMPONENTS = {
@@ -81,8 +103,14 @@ export const COMPONENTS = {
     }`,
   'app/static/[name]/page.js': `
     import { cached } from '../../../cached';
-    export const generateStaticParams = () => [{ name: 'built' }];
-    export default async ({ params }) => <i>{await cached((await params).name.split('~')[0])}</i>;`,
+    export const generateStaticParams = () => ${BUILT};
+    export default async ({ params }) => <i>{await cached(decodeURIComponent((await params).name).split('~')[0])}</i>;`,
+  'app/shell/[name]/page.js': `
+    import { Suspense } from 'react';
+    import { cached } from '../../../cached';
+    export const generateStaticParams = () => ${BUILT};
+    const Text = async ({ params }) => <i>{await cached((await params).name)}</i>;
+    export default ({ params }) => <Suspense><Text params={params} /></Suspense>;`,
   'app/dynamic/[name]/page.js': `
     import { connection } from 'next/server';
     import { Suspense } from 'react';
