@@ -36,6 +36,8 @@ const REDIS_SETTINGS = { appendonly: 'yes', maxmemory: 'auto', 'maxmemory-policy
 const SOCKET_PATH_BYTES_MAX = 103;
 /** A message there says that the settings have changed. */
 const CHANNEL = 'settings';
+/** Under Yarn's Plug'n'Play, no program finds its dependencies without these options. A path with a space has quotes. */
+const YARN_LOADERS = /--[\w-]+[ =]("[^"]*\.pnp\.[^"]*"|[^\s"]*\.pnp\.\S+)/g;
 const POLL_MS = 20;
 /** After this time, the process that has begun to start the server may have died. */
 const STARTER_MS_MAX = 4000;
@@ -163,6 +165,7 @@ export class LocalServer {
       SLOTCACHE_LINGER_MS: String(options.lingerMs),
       SLOTCACHE_KEEPS_DATA: this.keepsData ? 'yes' : undefined,
       ELECTRON_RUN_AS_NODE: '1',
+      NODE_OPTIONS: process.env['NODE_OPTIONS']?.match(YARN_LOADERS)?.join(' '),
       LD_LIBRARY_PATH: process.env['LD_LIBRARY_PATH'],
     };
     // Most processes never need this module, which is slow to load.

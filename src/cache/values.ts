@@ -13,7 +13,7 @@
  * Version 0.5.0 takes it for a miss.
  */
 import { types } from 'node:util';
-import { DefaultDeserializer, serialize } from 'node:v8';
+import { DefaultDeserializer, deserialize, serialize } from 'node:v8';
 import { CacheError } from '../base';
 import { copyOf, copyOfView, freeze, heapBytesOf, isPlain, isTree, type Json } from './objects';
 import { STAMP_LENGTH, type Tagging } from './tags';
@@ -185,11 +185,25 @@ export class Stored {
     const text = this.data as string;
     try {
       if (this.format === 'j') return JSON.parse(text);
-      if (this.format === 'v') return new OwningDeserializer(Buffer.from(text, 'latin1')).value();
+      if (this.format === 'v') return deserialized(Buffer.from(text, 'latin1'));
       return this.format === 's' ? text : undefined;
     } catch {
       return undefined;
     }
+  }
+}
+
+let hasWarned = false;
+
+/** Bun has a format of its own, and no class to derive from. */
+function deserialized(bytes: Buffer): unknown {
+  try {
+    return 'Bun' in globalThis ? deserialize(bytes) : new OwningDeserializer(bytes).value();
+  } catch (cause) {
+    const reason = 'Bun reads a Date, Map, Set or Buffer only from Bun, and Node and Deno do not read those of Bun';
+    if (!hasWarned) process.emitWarning(`A cached value counts as missing: ${cause}. ${reason}`, 'SlotcacheWarning');
+    hasWarned = true;
+    return undefined;
   }
 }
 

@@ -50,7 +50,6 @@ async function serve(): Promise<void> {
       return node.once('ready', () => watch(node));
     },
   });
-  if (process.connected) process.disconnect();
 }
 
 function watch(node: DataNode): void {
@@ -76,7 +75,8 @@ function watch(node: DataNode): void {
   // Programs that clean /tmp go by the age of a file.
   setInterval(() => utimesSync(unixsocket, new Date(), new Date()), TOUCH_EVERY_MS);
   rmSync(join(folder, 'starting'), { force: true });
-  process.send!('ready', () => undefined);
+  // Deno drops a message that is still on its way at a disconnection.
+  process.send!('ready', () => process.connected && process.disconnect());
 }
 
 if (process.send === undefined) detach();
