@@ -16,7 +16,14 @@ interface AnyCache {
   keys(prefix: string): Iterable<string> | AsyncIterable<string>;
 }
 
-/** A storage adapter of Keyv 5. */
+/** The versions of Keyv declare different results for these, so `KeyvStore` fits both only without them. */
+interface ManyKeys {
+  hasMany(keys: string[]): Promise<boolean[]>;
+  setMany(entries: { key: string; value: unknown; ttl?: number }[]): Promise<boolean[]>;
+  deleteMany(keys: string[]): Promise<boolean | boolean[]>;
+}
+
+/** A storage adapter of Keyv 5 and 6. */
 export interface KeyvStore {
   readonly opts: object;
   namespace?: string | undefined;
@@ -40,15 +47,28 @@ export function keyvStore(cache: AnyCache): KeyvStore {
   demand(typeof cache?.getMany === 'function', 'keyvStore() takes a cache; is an await missing before openCache()?');
   // Keyv may leave its own prefix out, and a namespace may have a colon.
   const prefix = (): string => `${encodeURIComponent(store.namespace ?? '')}/`;
-  const store: KeyvStore = {
-    // Keyv iterates only over the dialects that it knows.
-    opts: { dialect: 'redis' },
+  let isKeyv5 = false;
+  const store: KeyvStore & ManyKeys = {
+    // Keyv 6 gives its namespace only to a store that has this property, and the methods for many keys.
+    namespace: undefined,
+    // Only Keyv 5 reads this. It iterates only over the dialects that it knows.
+    get opts() {
+      isKeyv5 = true;
+      return { dialect: 'redis' };
+    },
     get: async (key) => cache.get(prefix() + key) as never,
     getMany: async (keys) => cache.getMany(keys.map((key) => prefix() + key)) as never,
     has: async (key) => cache.has(prefix() + key),
     set: async (key, value, ttlMs) =>
       void (await cache.set(prefix() + key, value as never, ttlMs === undefined ? undefined : Math.max(1, ttlMs))),
     delete: async (key) => cache.delete(prefix() + key),
+    hasMany: (keys) => Promise.all(keys.map(store.has)),
+    setMany: (entries) =>
+      Promise.all(entries.map(({ key, ttl, value }) => store.set(key, value, ttl).then(() => true))),
+    async deleteMany(keys) {
+      const existed = await Promise.all(keys.map(store.delete));
+      return isKeyv5 ? existed.every(Boolean) : existed;
+    },
     clear: async () => void (await cache.clear(prefix())),
     async *iterator() {
       for await (const key of cache.keys(prefix())) {

@@ -1,7 +1,8 @@
 /**
- * The installed `slotcache/cache` under node:cluster and pm2, with reloads and with killed workers and servers.
+ * The installed `slotcache/cache` under node:cluster and pm2, with reloads and with killed workers and servers. Also with
+ * Keyv, other runtimes and Yarn.
  */
-import { copyFileSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { serversIn } from '../../cache/local';
@@ -34,8 +35,18 @@ const SUPERVISORS = {
   },
 };
 
+let tarball: string;
 beforeAll(async () => {
-  await install(project, await pack(project), '--ignore-scripts', 'pm2@6', 'keyv@5', '@keyv/test-suite@2.1.2');
+  tarball = await pack(project);
+  await install(
+    project,
+    tarball,
+    '--ignore-scripts',
+    'pm2@6',
+    'keyv@5',
+    'keyv6@npm:keyv@6.3.0',
+    '@keyv/test-suite@2.1.2',
+  );
   copyFileSync(join(import.meta.dirname, 'shared-cache-program.cjs'), join(project, 'app.cjs'));
 });
 afterAll(() => rmSync(project, { recursive: true, force: true }));
@@ -111,4 +122,59 @@ test("both caches pass Keyv's suite for adapters", async () => {
   expect(await run(project, 'env', ...ENV, 'NO_COLOR=1', 'npx', 'vitest', 'run')).toMatch(
     /Tests +(\d{2,}) passed \(\1\)/,
   );
+});
+
+test('Keyv 6 keeps namespaces apart', async () => {
+  const program = `
+    import Keyv from 'keyv6';
+    import { createCache } from 'slotcache';
+    import { keyvStore, openCache } from 'slotcache/cache';
+
+    for (const cache of [await openCache({ project: 'six', name: 'keyv', lingerMs: 1 }), createCache()]) {
+      const all = [undefined, 'a', 'b'].map((namespace) => new Keyv({ store: keyvStore(cache), namespace }));
+      for (const [i, keyv] of all.entries()) await keyv.setMany([{ key: 'k', value: i }, { key: 'l', value: i, ttl: 60_000 }]);
+      await all[0].clear();
+      const results = [await all[2].deleteMany(['l', 'none']), await all[1].hasMany(['l', 'none'])];
+      for (const keyv of all) for await (const entry of keyv.iterator()) results.push(entry.join('='));
+      console.log(results.slice(0, 2).join(' '), results.slice(2).sort().join(' '));
+    }`;
+  writeFileSync(join(project, 'six.mjs'), program);
+  expect(await run(project, 'env', ...ENV, 'node', 'six.mjs')).toBe('true,false true,false k=1 k=2 l=1\n'.repeat(2));
+});
+
+const ROUND_TRIP = `
+  import { openCache } from 'slotcache/cache';
+
+  const cache = await openCache({ project: String(process.pid), name: 'values', lingerMs: 1 });
+  await cache.set('k', { date: new Date(7), map: new Map([[1, 'one']]), bytes: Buffer.from('ab') }, { tags: ['t'] });
+  const { bytes, date, map } = await cache.get('k');
+  await cache.invalidate('t');
+  console.log([date.getTime(), map.get(1), bytes, await cache.has('k')].join(' '));`;
+
+test.each([
+  ['@oven/bun-linux-x64', '1.5.0', 'bin/bun --no-install'],
+  ['@deno/linux-x64-glibc', '2.9.6', 'deno run --allow-all'],
+])('a local cache works under %s', async (name, version, command) => {
+  await install(project, '--ignore-scripts', `${name}@${version}`);
+  writeFileSync(join(project, 'values.mjs'), ROUND_TRIP);
+  const words = [...ENV, 'DO_NOT_TRACK=1', 'DENO_NO_UPDATE_CHECK=1', ...`node_modules/${name}/${command}`.split(' ')];
+  expect(await run(project, 'env', ...words, 'values.mjs')).toBe('7 one ab false\n');
+});
+
+test("a local cache works with Yarn's Plug'n'Play", async () => {
+  await install(project, '--ignore-scripts', '@yarnpkg/cli-dist@4.19.0');
+  const folder = join(project, 'with yarn');
+  const files = { 'package.json': '{}', 'yarn.lock': '', 'values.mjs': ROUND_TRIP };
+  mkdirSync(folder);
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  const registry = (await run(project, 'npm', 'config', 'get', 'registry')).trim();
+  const settings = [
+    `YARN_NPM_REGISTRY_SERVER=${registry}`,
+    `YARN_UNSAFE_HTTP_WHITELIST=${new URL(registry).hostname}`,
+    `YARN_GLOBAL_FOLDER=${project}/yarn`,
+    'YARN_ENABLE_TELEMETRY=0',
+  ];
+  const yarn = (...args: string[]) => run(folder, 'env', ...ENV, ...settings, '../node_modules/.bin/yarn', ...args);
+  await yarn('add', `slotcache@file:${tarball}`);
+  expect(await yarn('node', 'values.mjs')).toBe('7 one ab false\n');
 });
