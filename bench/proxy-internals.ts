@@ -17,8 +17,8 @@ const get = (pipeline: number, requests: number) => ({
   requests,
   range: 1000,
 });
-/** The functions of HotKeys and Pipeline that work on samples. */
-const SAMPLING = /^(?:sample|endSample|rotate)$/;
+/** The functions of Dispatch and Pipeline that work on samples. */
+const SAMPLING = /^(?:sample|endSample)$/;
 const DETECTION_MS_MAX = 5000;
 
 function startWith({ script, ...program }: Program, ...flags: string[]): Promise<ServerProcess> {

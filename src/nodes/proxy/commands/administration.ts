@@ -48,7 +48,7 @@ export const administrationCommands: LocalCommands = {
     const count = Math.max(0, call.argc === 4 ? call.clampedInteger(3) : HOT_KEYS_DEFAULT);
     if (Number.isNaN(count)) return;
     session.beginTask();
-    node.workers.askAll('hotKeys', undefined, (answers) => {
+    node.workers.askAll('keyLoad', undefined, (answers) => {
       const cached = new Set(answers.flatMap((each) => each.cached));
       const all = mergeRows(answers.flatMap(({ keys }) => keys));
       const allRequests = Math.round(sum(all, ({ requests }) => requests));

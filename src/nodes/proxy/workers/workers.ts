@@ -45,7 +45,7 @@ export interface WorkerChannel {
 const ANSWERS = {
   command: runCommand,
   forgetScripts: (node: ProxyNode): void => forgetScripts(node),
-  hotKeys: ({ load, localCache }: ProxyNode): { keys: LoadRow[]; cached: string[] } => ({
+  keyLoad: ({ load, localCache }: ProxyNode): { keys: LoadRow[]; cached: string[] } => ({
     keys: load.keys(HOT_WITHIN_MS),
     cached: localCache.entries.flatMap(({ database, name, value }) => (value === null ? [] : [`${database} ${name}`])),
   }),
