@@ -6,6 +6,7 @@ import * as access from './access';
 import type { Action } from './action';
 import * as backups from './backups';
 import * as certificates from './certificates';
+import * as clients from './clients';
 import * as clusters from './clusters';
 import * as control from './control';
 import * as credentials from './credentials';
@@ -23,6 +24,7 @@ const OF_ADMIN = [
   certificates,
   control,
   credentials,
+  clients,
   hosts,
   imports,
   insight,
@@ -32,6 +34,6 @@ const OF_ADMIN = [
   access,
 ];
 
-export const ACTIONS = (IS_SINGLE ? [single, control, keys] : OF_ADMIN)
+export const ACTIONS = (IS_SINGLE ? [single, control, clients, keys] : OF_ADMIN)
   .flatMap((exports): object[] => Object.values(exports))
   .filter((each): each is Action => 'verb' in each);

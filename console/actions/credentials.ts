@@ -5,7 +5,7 @@ import { api } from '../../src/platform/api';
 import { action, argument, CLUSTER, control, durationMsOf, given, option } from './action';
 
 const USER = argument('name', 'User');
-const FORCE = option('force', 'Even if clients still use a password that ends', { kind: 'check' });
+export const FORCE = option('force', 'Even if clients still use a password that ends', { kind: 'check' });
 const PATTERNS = { placeholder: 'unchanged; all at first', hint: 'Patterns such as cart:*, separated by blanks.' };
 
 export const setUser = action({
@@ -37,13 +37,6 @@ export const setUser = action({
       ...given({ ...rest, password }),
       ...(force && { force: true }),
     }),
-});
-
-export const addRules = control({
-  verb: 'users set',
-  title: 'Add ACL rules',
-  text: 'Changes a user as ACL SETUSER does. For a password, use Set user, which does not show it.',
-  fields: [USER, argument('rules', 'Rules', { kind: 'words', hint: 'Such as: -keys +slowlog|get' }), FORCE],
 });
 
 export const deleteUser = control({

@@ -14,6 +14,7 @@ import { capitalized, distinct } from '../core/words';
 import { Copyable } from '../parts/layout';
 import { Modal } from '../parts/modal';
 import { Loading, Notice, Refused } from '../parts/states';
+import { keptScans } from '../screens/cluster/key-scans';
 import { announce } from '../shell/announcements';
 import { logOut } from '../shell/login';
 import { opening, type Opening } from './action-button';
@@ -48,6 +49,7 @@ export function ActionDialog({ action, fixed: given = {}, initial = {} }: Openin
     if (action.followedBy !== undefined) opening.value = { action: action.followedBy, fixed: values };
     if (action.isTransfer) await transfer(answer as { path: string }, file);
     refreshResources();
+    keptScans.clear();
     if (action.result !== undefined) return setResult(action.result(answer));
     const next = (action.next ?? review?.next)?.(answer, values);
     if (next === undefined) announce(`${action.title}: ${action.isTransfer && !file ? 'started' : 'done'}`);
@@ -61,8 +63,8 @@ export function ActionDialog({ action, fixed: given = {}, initial = {} }: Openin
   };
   useEffect(() => void (isAllowed && !isFinal && fields.length === 0 && sending.run(plan)), []);
 
-  const subject = action.fields.flatMap(({ label, name, place }) =>
-    fixed[name] && (place !== 'option' || name === 'database') && !(IS_SINGLE && name === 'cluster')
+  const subject = action.fields.flatMap(({ kind, label, name }) =>
+    fixed[name] && kind !== 'check' && !(IS_SINGLE && name === 'cluster')
       ? [`${label.toLowerCase()} ${fixed[name]}`]
       : [],
   );

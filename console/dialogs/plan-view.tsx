@@ -40,14 +40,24 @@ export function PlanView({ plan }: { plan: PreviewedPlan }) {
           'Data to move': moved && `about ${counted(moved.keys, 'key')} and ${bytesText(moved.bytes)}`,
           'Time to move': moved && `about ${ageText(moved.leastMs)} at rest, ${ageText(moved.mostMs)} under load`,
           'Way back':
-            finalStep < 0 ? 'It can be rolled back until it ends.' : <b>None once step {finalStep + 1} has begun.</b>,
+            kind === 'undo' ? (
+              'Another undo, to the time at which this task begins.'
+            ) : finalStep < 0 ? (
+              'It can be rolled back until it ends.'
+            ) : (
+              <b>None once step {finalStep + 1} has begun.</b>
+            ),
         }}
       />
-      {warnings.map((warning) => (
-        <Notice tone="warning" title="Warning">
-          {sentence(warning)}
-        </Notice>
-      ))}
+      {warnings.map((warning) =>
+        kind === 'undo' ? (
+          <p>{sentence(warning)}</p>
+        ) : (
+          <Notice tone="warning" title="Warning">
+            {sentence(warning)}
+          </Notice>
+        ),
+      )}
       <Loaded of={hosts}>
         {(all) => {
           const usable = all.filter(({ name }) => Object.hasOwn(plan.chargedBytesAfter, name));

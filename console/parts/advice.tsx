@@ -54,7 +54,7 @@ function pagesOf(cluster: string, node: string): (readonly [verb: string, text: 
   return [
     ['clusters log', 'the log of the node', tab(node === '' ? 'topology' : path`topology/${node}`)],
     ['clusters commands', 'Commands and errors', tab('performance?show=commands')],
-    ['clusters clients', 'Clients', tab('performance?show=clients')],
+    ['clusters clients', 'Clients', tab('clients')],
     ['clusters timeline', 'Timeline', tab('timeline')],
     ['clusters show', 'Topology', tab('topology')],
     ['users list', 'Users', tab('users')],

@@ -46,7 +46,11 @@ const ADMIN_SECTIONS: readonly Section[] = [
 ];
 
 export const SECTIONS: readonly Section[] = IS_SINGLE
-  ? TABS.map(([part, title]) => ({ title, key: part.charAt(0) || 'o', address: tabAddress(SINGLE_NAME, part) }))
+  ? TABS.map(([part, title]) => ({
+      title,
+      key: part === 'clients' ? 'l' : part.charAt(0) || 'o',
+      address: tabAddress(SINGLE_NAME, part),
+    }))
   : ADMIN_SECTIONS;
 
 export const FIND_PROMPT = IS_SINGLE ? 'Find a screen or action' : 'Find a cluster, host or action';

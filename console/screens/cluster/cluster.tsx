@@ -19,6 +19,7 @@ import { Heading } from '../../parts/layout';
 import { Loaded, Notice } from '../../parts/states';
 import { ScoreStatus, State, toneOf } from '../../parts/status';
 import { Address } from './address';
+import { Clients } from './clients';
 import { ControlPlane } from './control-plane';
 import { Failovers } from './failovers';
 import { Import } from './import';
@@ -39,6 +40,7 @@ const ALL_TABS: readonly (readonly [part: string, title: string, FunctionCompone
   ['topology', 'Topology', Topology],
   ['slots', 'Slots', Slots],
   ['performance', 'Performance', Performance],
+  ['clients', 'Clients', Clients],
   ['keys', 'Keys', Keys],
   ['scale', 'Scale', Scale],
   ['address', 'Address', Address],

@@ -43,7 +43,7 @@ export function Keys({ cluster, item, name }: TabProps) {
 
 function HotKeys({ name }: { name: string }) {
   return (
-    <Block title="Hot keys" note="estimated from samples; better after 30 s on this tab">
+    <Block title="Hot keys" note="estimated from samples of the last seconds">
       <Loaded of={useResource(api('GET /clusters/{cluster}/hot-keys', { cluster: name }), HOT_KEYS_MS)}>
         {({ keys, missing }) => (
           <>

@@ -1,14 +1,14 @@
 /**
- * The charts of a cluster, of its groups, its proxies or its data nodes; its commands and errors; and its clients.
+ * The charts of a cluster, of its groups, its proxies or its data nodes, and its commands and errors.
  */
 import { IS_SINGLE } from '../../core/mode';
 import { choiceParam } from '../../core/router';
 import { Charts, RangeChoices, type ChartSpec } from '../../parts/charts';
 import { Choices } from '../../parts/layout';
 import { useMarks, type TabProps } from './tab';
-import { Clients, Commands } from './traffic';
+import { Commands } from './traffic';
 
-const VIEWS = { charts: 'Charts', commands: 'Commands and errors', clients: 'Clients' };
+const VIEWS = { charts: 'Charts', commands: 'Commands and errors' };
 const LEVELS = { cluster: 'Cluster', group: 'Groups', proxy: 'Proxies', server: 'Data nodes' } as const;
 type Level = keyof typeof LEVELS;
 
@@ -89,7 +89,6 @@ export function Performance({ health, name }: TabProps) {
         <Charts owner={{ cluster: name }} by={level === 'cluster' ? undefined : level} charts={charts} marks={marks} />
       )}
       {view === 'commands' && <Commands cluster={name} />}
-      {view === 'clients' && <Clients cluster={name} />}
     </div>
   );
 }

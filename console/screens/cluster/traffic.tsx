@@ -1,9 +1,8 @@
 /**
- * What the clients of a cluster send, which errors they get, and who they are.
+ * What the clients of a cluster send, and which errors they get.
  */
 import { api } from '../../../src/platform/api';
-import { SELDOM_MS, useResource } from '../../core/resources';
-import { counted, shortNode } from '../../core/words';
+import { useResource } from '../../core/resources';
 import { Block } from '../../parts/layout';
 import { Loaded, Missing } from '../../parts/states';
 import { Table, type Column } from '../../parts/table';
@@ -46,42 +45,6 @@ export function Commands({ cluster }: { cluster: string }) {
             />
           </Block>
         </>
-      )}
-    </Loaded>
-  );
-}
-
-export function Clients({ cluster }: { cluster: string }) {
-  return (
-    <Loaded of={useResource(api('GET /clusters/{cluster}/clients', { cluster }), SELDOM_MS)}>
-      {({ clients, count, missing }) => (
-        <Block
-          title={(clients.length < count ? `${clients.length} of ` : '') + counted(count, 'client')}
-          note="behind a load balancer, the address is that of the load balancer"
-        >
-          <Missing nodes={missing} />
-          <Table
-            name="clients"
-            rows={clients}
-            empty="No client is connected."
-            columns={[
-              { title: 'Address', unit: 'code', value: ({ address }) => address },
-              { title: 'Name', unit: 'code', value: ({ name }) => name },
-              {
-                title: 'User',
-                value: ({ hasOldPassword, user }) => user + (hasOldPassword ? ' (old password)' : ''),
-                isOptional: true,
-              },
-              { title: 'Library', value: ({ library }) => library, isOptional: true },
-              { title: 'Proxy', value: ({ proxy }) => shortNode(proxy), isOptional: true },
-              { title: 'Database', value: ({ database }) => database, isOptional: true },
-              { title: 'Last command', unit: 'code', value: ({ command }) => command },
-              { title: 'Age', unit: 'ms', value: ({ ageMs }) => ageMs, isOptional: true },
-              { title: 'Idle', unit: 'ms', value: ({ idleMs }) => idleMs, isOptional: true },
-              { title: 'Unread', unit: 'bytes', value: ({ unsentBytes }) => unsentBytes, isOptional: true },
-            ]}
-          />
-        </Block>
       )}
     </Loaded>
   );

@@ -4,8 +4,9 @@
 import type { UserDescription } from '../../../src/platform/admin';
 import { api } from '../../../src/platform/api';
 import type { Action } from '../../actions/action';
+import { addRules } from '../../actions/clients';
 import { showUrl } from '../../actions/clusters';
-import { addRules, deleteUser, retirePassword, rotatePassword, rotateSecret, setUser } from '../../actions/credentials';
+import { deleteUser, retirePassword, rotatePassword, rotateSecret, setUser } from '../../actions/credentials';
 import { SELDOM_MS, useResource } from '../../core/resources';
 import { fullTime } from '../../core/time';
 import { ActionButton } from '../../dialogs/action-button';

@@ -19,6 +19,7 @@ export const CLIENTS_VERB: Verb = read('clients', '', 'the connections of applic
   options: [
     ['--user <user>', 'only those of this user'],
     ['--name <name>', 'only those with this client name'],
+    ['--unnamed', 'only those without a client name'],
     ['--address <address>', 'only those from this host, or from this host:port'],
     ['--each', 'a line for each connection, instead of one for each program'],
     ['--close', 'close them; needs --user, --name or --address'],
@@ -26,15 +27,21 @@ export const CLIENTS_VERB: Verb = read('clients', '', 'the connections of applic
     ['--server-password-file <file>', 'password of the data nodes, if it differs (env: CACHECTL_SERVER_PASSWORD_FILE)'],
   ],
   async steps({ control, login, managed, say, show }, _words, options) {
-    if (login === null)
-      throw new Failure(EXIT.usage, `for a cluster of cache-admin, run 'slotcache clusters clients ${managed?.name}'`);
     const { address, name, user } = valuesOf(options);
     const given = [address, name, user].filter((text) => text !== undefined);
     // An empty text, such as that of an unset variable, must not close all clients that have no name.
     if (options.close === true && (given.length === 0 || given.includes('')))
       throw new Failure(EXIT.usage, '--close needs --user, --name or --address, and none of them may be empty');
+    const filter = { address, name: options.unnamed === true ? '' : name, user };
+    if (managed !== undefined && options.close === true) {
+      const cluster = managed.name;
+      const answer = await managed.admin.call('POST /clusters/{cluster}/clients/close', { cluster, ...filter });
+      return show(answer, `closed ${countText(answer.count)}`);
+    }
+    if (login === null)
+      throw new Failure(EXIT.usage, `for a cluster of cache-admin, run 'slotcache clusters clients ${managed?.name}'`);
     const context = await clientsContextOf(control, login, options);
-    const listed = await listClients(context, { address, name, user });
+    const listed = await listClients(context, filter);
     const closed = options.close === true ? await closeClients(context, listed) : null;
     const { clients } = closed ?? listed;
     const missing = [...listed.missing, ...(closed?.missing ?? [])];

@@ -24,7 +24,7 @@ test('hot keys and analyses name the home', () => {
     cached: 0,
     'all-requests': 2,
   }));
-  expect(mergeHotKeys([[rows]], VIEW).map(({ slot }) => slot)).toEqual([7, 7]);
+  expect(mergeHotKeys(rows, 2, [], VIEW).map(({ slot }) => slot)).toEqual([7, 7]);
   const analyzer = new Analyzer({ nowMs: 0, databases: VIEW.databases.entries });
   analyzer.feed(fileOfKeys(['a', 'd']));
   expect(analyzer.finish().slots.keys[7]).toBe(2);

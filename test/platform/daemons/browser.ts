@@ -13,7 +13,8 @@ import { join } from 'node:path';
 import { pipeline } from 'node:stream';
 import type { AxeResults } from 'axe-core';
 import { chromium, type Browser, type Locator, type Page } from 'playwright-core';
-import { expect } from 'vitest';
+import { expect, onTestFinished } from 'vitest';
+import type { Child } from '../../harness/child';
 
 export const CHROMIUM = spawnSync('which', ['chromium'], { encoding: 'utf8' }).stdout?.trim() ?? '';
 
@@ -148,4 +149,19 @@ export class Visitor {
     const fullPage = (await this.page.locator('dialog[open]').count()) === 0;
     if (directory) await this.page.screenshot({ path: join(directory, `${name}.png`), fullPage });
   }
+}
+
+/** Opens the link that the console of a single cluster prints, until the test ends. */
+export async function visit(printer: Child): Promise<Visitor> {
+  await printer.says(/#token=\w+\n/);
+  const { hash, origin } = new URL(/http:\S+/.exec(printer.stdout)![0]);
+  const visitor = await Visitor.open(origin);
+  onTestFinished(() => visitor.close());
+  // Such a request would be one that only the admin answers.
+  visitor.page.on('response', (each) => [404, 500].includes(each.status()) && visitor.faults.push(each.url()));
+  await visitor.sees('Open the link');
+  await visitor.page.goto(visitor.url + hash);
+  await visitor.sees('requests per second');
+  expect(visitor.page.url()).not.toContain('token');
+  return visitor;
 }

@@ -69,6 +69,8 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.page.getByLabel('A store').check();
     await visitor.press('Continue to size');
     await visitor.fill({ Memory: '16gb' });
+    await visitor.page.goBack();
+    await visitor.press('Continue to size');
     await visitor.inspect('create');
     await visitor.press('Continue to access');
     await visitor.press('Continue to operation');
@@ -175,7 +177,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.page.getByRole('option', { name: 'orders cluster' }).waitFor();
     await visitor.inspect('palette');
     await keyboard.press('Enter');
-    for (const tab of ['Summary', 'Topology', 'Slots', 'Performance', 'Keys']) {
+    for (const tab of ['Summary', 'Topology', 'Slots', 'Performance', 'Clients', 'Keys']) {
       await visitor.page.locator('.tabs [aria-current]', { hasText: tab }).waitFor();
       await keyboard.press(']');
     }

@@ -5,12 +5,11 @@ import { randomUUID } from 'node:crypto';
 import { renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
-import type { Child } from '../../harness/child';
 import { build, connectTo, Daemon, endAll, ROOT } from '../../harness/daemon';
 import { makeFolder } from '../../harness/folder';
 import { withMachines } from '../../harness/machines';
 import { freePort } from '../../harness/ports';
-import { CHROMIUM, Visitor } from './browser';
+import { CHROMIUM, visit, type Visitor } from './browser';
 
 const LONG = { timeout: 600_000 };
 const MARKUP = '<img src=x onerror=alert(1)>';
@@ -19,20 +18,6 @@ const numbers = (count: number): number[] => Array.from({ length: count }, (_, i
 
 beforeAll(build);
 afterEach(endAll);
-
-async function visit(printer: Child): Promise<Visitor> {
-  await printer.says(/#token=\w+\n/);
-  const { hash, origin } = new URL(/http:\S+/.exec(printer.stdout)![0]);
-  const visitor = await Visitor.open(origin);
-  onTestFinished(() => visitor.close());
-  // Such a request would be one that only the admin answers.
-  visitor.page.on('response', (each) => [404, 500].includes(each.status()) && visitor.faults.push(each.url()));
-  await visitor.sees('Open the link');
-  await visitor.page.goto(visitor.url + hash);
-  await visitor.sees('requests per second');
-  expect(visitor.page.url()).not.toContain('token');
-  return visitor;
-}
 
 async function timed(what: string, seeing: Promise<unknown>): Promise<void> {
   const startMs = Date.now();
@@ -64,11 +49,24 @@ test.skipIf(CHROMIUM === '')('after npm start: keys, a killed master, a new grou
   await visitor.sees('Start it');
   await visitor.inspect('single-killed');
   await visitor.sees('Healthy');
+  await visitor.sees('Master replaced');
+  await visitor.page.getByRole('link', { name: 'Open failover' }).click();
+  await visitor.sees(/^(No lost write|0 B)$/);
 
+  await visitor.press('Change a setting');
+  await visitor.fill({ Setting: 'down-after-ms', Value: 'banana' });
+  await visitor.press('Show plan');
+  await visitor.sees('down-after-ms is 300 to 600000');
+  await visitor.press('Close');
   await change(visitor, 'Change shape', { Groups: '3' }, /moves to group 3/);
   await timed('a new group', visitor.sees('3 groups'));
   await cluster.says(/SHAPE BALANCED/);
-  await change(visitor, 'Change a setting', { Setting: 'maxmemory', Value: '100mb' }, /All data nodes get maxmemory/);
+  await change(
+    visitor,
+    'Change a setting',
+    { Setting: 'maxmemory', Value: '100mb' },
+    /All data nodes get maxmemory '100mb'/,
+  );
   await visitor.sees('3 groups of 100 MiB');
   await change(visitor, 'Switch master', { Group: '2' }, /becomes the master/);
   await visitor.sees('Switch master: done');
@@ -79,6 +77,7 @@ test.skipIf(CHROMIUM === '')('after npm start: keys, a killed master, a new grou
     topology: 'group 3 master',
     slots: 'Slot rules',
     performance: 'Hit ratio',
+    clients: 'Slow commands',
     keys: 'Hot keys',
     failovers: 'planned',
     backups: 'no destination for backups',
@@ -93,10 +92,15 @@ test.skipIf(CHROMIUM === '')('after npm start: keys, a killed master, a new grou
     .getByRole('row', { name: /^maxmemory-policy/ })
     .getByRole('button')
     .click();
-  await visitor.fill({ Value: 'allkeys-lfu' });
+  await visitor.fill({ Value: 'volatile-lru' });
   await visitor.press('Show plan');
   await visitor.press('Do it');
-  await visitor.page.getByRole('row', { name: /^maxmemory-policy .* allkeys-lfu settings set/ }).waitFor();
+  await visitor.page.getByRole('row', { name: /^maxmemory-policy .* volatile-lru settings set/ }).waitFor();
+  await visitor.page.setViewportSize({ width: 390, height: 800 });
+  await visitor.page.getByRole('button', { name: 'Menu' }).click();
+  await visitor.page.getByRole('link', { name: 'Summary' }).click();
+  await visitor.page.getByRole('navigation').waitFor({ state: 'hidden' });
+  await visitor.sees('evicts keys that expire, and then refuses writes');
   await visitor.go(`clusters/cluster/topology/127.0.0.1:${ports.server}?show=info`);
   await visitor.sees('redis_version');
   await visitor.go(`clusters/cluster/keys/${encodeURIComponent(MARKUP)}`);
@@ -193,6 +197,7 @@ test.skipIf(CHROMIUM === '')('on a machine: the backups, and a destination that 
       await visitor.sees(/slotcache backups restore \d{4}-/);
       await visitor.inspect('single-backups');
       renameSync(destination, join(makeFolder(), 'gone'));
+      writeFileSync(destination, '');
       await visitor.sees('The backups cannot be listed');
       await visitor.go('clusters/cluster');
       await visitor.sees('Not known');
@@ -222,7 +227,7 @@ test.skipIf(CHROMIUM === '')('on a machine: a new secret, a new shape, and the l
         ['CLIENT', 'SETNAME', 'elsewhere'],
         ['MSET', 'a', 1, 'b', 2, 'c', 3],
       ]);
-      await visitor.go('clusters/cluster/performance?show=clients');
+      await visitor.go('clusters/cluster/clients');
       await visitor.sees('elsewhere');
       await client.close();
       await visitor.go('clusters/cluster');

@@ -57,6 +57,7 @@ import type {
   Failover,
   HotKeys,
   InfoField,
+  Load,
   Migration,
   SlotMap,
   SlotOfKey,
@@ -94,6 +95,8 @@ const NODE = v.pipe(v.string(), v.maxLength(100));
 const COUNT = v.optional(wholeNumber(1, 1_000_000), 20);
 const GROUPS_MESSAGE = 'must be a list of one or more groups';
 const KEY_CHARACTERS_MAX = 4096;
+const TEXT = v.pipe(v.string('must be text'), v.maxLength(KEY_CHARACTERS_MAX));
+const FILLED_TEXT = v.pipe(TEXT, v.nonEmpty('must not be empty'));
 const SECONDS_MESSAGE = 'must be a number of seconds, or never';
 
 const FORMATS = ['json', 'document', 'html', 'csv'] as const;
@@ -260,7 +263,11 @@ export const ROUTES = {
   'GET /clusters/{cluster}/hot-keys': operator<HotKeys>('Estimates which keys get the most requests.'),
   'GET /clusters/{cluster}/slow-commands': operator<SlowCommands>('Merges the slow logs of the nodes.'),
   'GET /clusters/{cluster}/commands': viewer<CommandCounts>('Counts the commands by name, and the errors by kind.'),
-  'GET /clusters/{cluster}/clients': operator<ClientConnections>('Lists the clients of the proxies.'),
+  'GET /clusters/{cluster}/clients': operator<ClientConnections>('Lists the connections of applications.'),
+  'POST /clusters/{cluster}/clients/close': operator<{ count: number }>(
+    'Closes the connections that have all that is given; an empty `name` means those without one.',
+  ).takes({ user: v.optional(FILLED_TEXT), name: v.optional(TEXT), address: v.optional(FILLED_TEXT) }),
+  'GET /clusters/{cluster}/load': operator<Load>('Estimates the load by user, client, command, prefix and key.'),
   'GET /clusters/{cluster}/slots': viewer<SlotMap>('Returns the owner, the requests and the key count of each slot.'),
   'GET /clusters/{cluster}/slot-of': viewer<SlotOfKey>('Returns the slot and the group of a key.').takes({
     key: v.pipe(v.string(), v.maxLength(KEY_CHARACTERS_MAX, `must have at most ${KEY_CHARACTERS_MAX} characters`)),
@@ -347,9 +354,7 @@ export const ROUTES = {
       v.transform(parseTime),
       v.minValue(0, 'must be after 1970'),
     ),
-    match: v.optional(
-      v.pipe(v.string('must be text'), v.nonEmpty('must not be empty'), v.maxLength(KEY_CHARACTERS_MAX)),
-    ),
+    match: v.optional(FILLED_TEXT),
     flush: v.optional(v.boolean(), false),
     force: v.optional(v.boolean(), false),
   }),

@@ -31,3 +31,8 @@ export function keysOf(view: ClusterView, prefix: string, wanted: number): Probe
     return keys;
   });
 }
+
+/** Whether a key or a command is of the admin's own checks. Those meet a new node while it is cold, and are no news to an operator. */
+export function isOwnCheck(text: string): boolean {
+  return /^(\w+ )?(\{\d+\})?__(check|probe):/.test(text);
+}

@@ -3,17 +3,18 @@
  *
  * Each change goes to the config servers first and to the record second, and can be repeated after a crash in between.
  */
-import { checkLockOut, listClients, notFound, Problem, type LockOutContext } from '../../../operations';
+import { checkLockOut, listClients, Problem, type LockOutContext } from '../../../operations';
 import { ADMIN_USER, commandRulesOf, User } from '../../../parts/acl';
 import { encodeUtf8 } from '../../../base';
 import { hashOf } from '../access/secrets';
 import { Control } from '../clusters/control';
-import { CLUSTERS, endpointOf, type ClusterRecord } from '../clusters/records';
+import { CLUSTERS, type ClusterRecord } from '../clusters/records';
 import type { Platform } from '../platform';
 import type { Copies } from '../recovery/copies';
 import { startRounds } from '../rounds';
 import type { StepContext } from '../tasks/steps/context';
-import { LONG_REPLY_MS_MAX, managedNodes } from '../traffic/nodes';
+import { clientsContextOf } from '../traffic/clients';
+import { managedNodes } from '../traffic/nodes';
 import { APPLICATION_USER } from './logins';
 import type { Credentials } from './records';
 
@@ -26,15 +27,9 @@ export async function findUser(control: Control, name: string): Promise<User | n
 
 export function lockOutContextOf({ world }: Platform, cluster: ClusterRecord): LockOutContext {
   const nodes = managedNodes(world.timers, cluster);
-  const ask = async ({ node }: { node: string }, words: readonly string[]) =>
-    nodes.ask(
-      cluster.nodes.find((each) => endpointOf(each) === node) ?? notFound('node', node),
-      words,
-      LONG_REPLY_MS_MAX,
-    );
   return {
     control: nodes,
-    clientsOf: (user) => listClients({ control: nodes, ask }, { user }),
+    clientsOf: (user) => listClients({ ...clientsContextOf(nodes), control: nodes }, { user }),
     say: (line) => world.log('warning', `${cluster.spec.name}: ${line}`),
   };
 }

@@ -222,10 +222,7 @@ export class Planner {
     );
     const keys = undo.pattern === null ? 'all keys' : `the keys that match ${printable(undo.pattern)}`;
     const steps: Step[] = [{ does: 'go-back', ...undo, text: `bring ${keys} back to ${timeText(undo.atMs)}` }];
-    const warnings = [
-      ...(preview?.lines ?? ['there is no preview, because the history could not be read in time']),
-      'to take this back, go back to the time at which its task began',
-    ];
+    const warnings = preview?.lines ?? ['there is no preview, because the history could not be read in time'];
     return this.complete('undo', cluster, unchanged(cluster), steps, warnings);
   }
 

@@ -4,17 +4,18 @@
  * `missing` has the ids of the nodes that did not answer in time, or whose release lacks the command. A key is text to
  * show: bytes that are not printable are written as `\xff`, and a long key is cut and ends with `…`.
  */
+import type { ClusterLoad, ConnectedClient, groupClients } from '../../../operations';
 import type { FailoverKind } from '../../../nodes/config';
 
 export interface HotKey {
   readonly key: string;
   readonly database: number;
-  /** Null if the proxies have cut the key. */
+  /** Null if the nodes have cut the key. */
   readonly slot: number | null;
   readonly group: number | null;
   /** Requests, bytes and writes are counted per second. */
   readonly requests: number;
-  /** Its share of all requests with keys, from 0 to 1. */
+  /** Its share of all requests, from 0 to 1. */
   readonly share: number;
   readonly bytes: number;
   readonly writes: number;
@@ -177,29 +178,20 @@ export interface CommandCounts {
   readonly missing: readonly string[];
 }
 
-export interface ClientConnection {
+/** Its `address` may be that of a load balancer. */
+export interface ClientConnection extends Omit<ConnectedClient, 'id' | 'node'> {
+  /** The proxy, or the data node of a client that has come without one. */
   readonly proxy: string;
-  /** `host:port` as the proxy sees it, which may be that of a load balancer. */
-  readonly address: string;
-  readonly name: string;
-  readonly user: string;
-  /** Whether its user has got a newer password than the one with which it logged in. */
-  readonly hasOldPassword: boolean;
-  readonly library: string;
-  readonly database: number;
-  readonly ageMs: number;
-  readonly idleMs: number;
-  /** The name of its last command. */
-  readonly command: string;
-  /** The number of replies that it waits for. */
-  readonly owed: number;
-  /** The bytes of replies that it has not read. */
-  readonly unsentBytes: number;
 }
+
+/** All its texts are escaped. */
+export type Load = ClusterLoad;
 
 export interface ClientConnections {
   /** At most 1,000: first those that read too slowly, then those with an old password, and then those that were active last. */
   readonly clients: readonly ClientConnection[];
+  /** The connections with the same user, name and host; the 1,000 largest such groups. */
+  readonly programs: ReturnType<typeof groupClients>;
   readonly oldPasswords: number;
   readonly count: number;
   readonly missing: readonly string[];

@@ -1,56 +1,88 @@
 /**
- * The clients of all proxies of a cluster, as one list.
+ * Who is connected to a cluster and what they do, as text that is safe to show.
  */
-import { nodesOf } from '../clusters/records';
-import type { ClientConnection, ClientConnections } from './answers';
+import { closeClients, groupClients, listClients, notFound, Problem, readLoad } from '../../../operations';
+import type { ClientFilter, ClientList, ClientsContext } from '../../../operations';
+import { printable } from '../../../parts/documents';
+import { ClusterView } from '../../../slots';
+import { isOwnCheck } from '../clusters/probe-keys';
+import { endpointOf, nodesOf } from '../clusters/records';
+import type { ClientConnections, Load } from './answers';
 import { LONG_REPLY_MS_MAX, type Nodes } from './nodes';
 import { shownText } from './shown-text';
 
 const CLIENTS_MAX = 1000;
 
+/** It takes the proxies from the records, so it also works while the config servers are down. */
+export function clientsContextOf(nodes: Nodes): ClientsContext {
+  const proxies = nodesOf(nodes.cluster, 'proxy').map((node) => ({ id: endpointOf(node) }));
+  const read = (() => Promise.resolve(proxies)) as unknown as Nodes['read'];
+  return {
+    control: { read, view: async () => (await nodes.viewInTime()) ?? ClusterView.empty },
+    async ask({ node }, words) {
+      const record = nodes.cluster.nodes.find((each) => endpointOf(each) === node);
+      return nodes.ask(record ?? notFound('node', node), words, LONG_REPLY_MS_MAX);
+    },
+  };
+}
+
 export async function readClients(nodes: Nodes): Promise<ClientConnections> {
-  const proxies = nodesOf(nodes.cluster, 'proxy');
-  const { answers, missing } = await nodes.gather(proxies, ['CLIENT', 'LIST'], String, LONG_REPLY_MS_MAX);
-  return { ...mergeClients(answers.map(({ answer, node }) => [node.id, answer])), missing };
+  return describeClients(await listClients(clientsContextOf(nodes)), nodes);
 }
 
-/** There may be tens of thousands of lines, so only those that are shown are read in full. */
-export function mergeClients(lists: readonly (readonly [proxy: string, list: string])[]) {
-  const all = lists.flatMap(([proxy, list]) =>
-    list
-      .split('\n')
-      .map((line) => ({
-        proxy,
-        line,
-        unsentBytes: Number(fieldOf(line, 'omem')),
-        hasOldPassword: fieldOf(line, 'password') === 'old',
-        idleMs: 1000 * Number(fieldOf(line, 'idle')),
-      }))
-      // The connection that asks is left out.
-      .filter(({ idleMs, line }) => line !== '' && !(idleMs === 0 && fieldOf(line, 'cmd') === 'client|list')),
-  );
-  all.sort(
-    (a, b) =>
-      b.unsentBytes - a.unsentBytes || Number(b.hasOldPassword) - Number(a.hasOldPassword) || a.idleMs - b.idleMs,
-  );
-  const clients = all.slice(0, CLIENTS_MAX).map(({ line, ...known }): ClientConnection => {
-    const text = (name: string): string => shownText(fieldOf(line, name));
-    return {
-      ...known,
-      address: text('addr'),
-      name: text('name'),
-      user: text('user'),
-      library: `${text('lib-name')} ${text('lib-ver')}`.trim(),
-      database: Number(fieldOf(line, 'db')),
-      ageMs: 1000 * Number(fieldOf(line, 'age')),
-      command: text('cmd').replace('NULL', '').replace('|', ' ').toUpperCase(),
-      owed: Number(fieldOf(line, 'owed')),
-    };
-  });
-  return { clients, count: all.length, oldPasswords: all.filter(({ hasOldPassword }) => hasOldPassword).length };
+/** @throws Problem unavailable if some may remain (rejects) */
+export async function closeMatching(nodes: Nodes, filter: ClientFilter): Promise<{ count: number }> {
+  const context = clientsContextOf(nodes);
+  const listed = await listClients(context, filter);
+  const { clients, missing } = await closeClients(context, listed);
+  const silent = [...listed.missing, ...missing].map(({ node }) => nodes.withIds(node));
+  if (silent.length === 0) return { count: clients.length };
+  throw new Problem('unavailable', `closed ${clients.length}, but others may remain at ${silent.join(', ')}`);
 }
 
-function fieldOf(line: string, name: string): string {
-  const at = line.indexOf(` ${name}=`);
-  return at < 0 ? '' : line.slice(at + name.length + 2).split(' ', 1)[0];
+export function describeClients({ clients, missing }: ClientList, nodes: Pick<Nodes, 'withIds'>): ClientConnections {
+  const all = clients
+    .map(({ id: _id, node, ...client }) => ({ ...withPrintable(client), proxy: nodes.withIds(node) }))
+    .sort(
+      (a, b) =>
+        b.unsentBytes - a.unsentBytes || Number(b.hasOldPassword) - Number(a.hasOldPassword) || a.idleMs - b.idleMs,
+    );
+  return {
+    clients: all.slice(0, CLIENTS_MAX),
+    programs: groupClients(clients).slice(0, CLIENTS_MAX).map(withPrintable),
+    count: all.length,
+    oldPasswords: all.filter(({ hasOldPassword }) => hasOldPassword).length,
+    missing: missing.map(({ node }) => nodes.withIds(node)),
+  };
+}
+
+export async function readShownLoad(nodes: Nodes): Promise<Load> {
+  const load = await readLoad(nodes);
+  const shown = (rows: Load['users']) =>
+    rows.map((row) => ({
+      ...row,
+      name: shownText(row.name),
+      user: shownText(row.user),
+      client: shownText(row.client),
+    }));
+  return {
+    requests: load.requests,
+    users: shown(load.users),
+    clients: shown(load.clients),
+    commands: shown(load.commands),
+    prefixes: shown(load.prefixes),
+    keys: shown(load.keys),
+    slow: load.slow
+      .filter(({ command }) => !isOwnCheck(command))
+      .map((row) => ({ ...withPrintable(row), node: nodes.withIds(row.node) })),
+    missing: load.missing.map((node) => nodes.withIds(node)),
+  };
+}
+
+function withPrintable<Row extends object>(row: Row): Row {
+  const shown = Object.entries(row).map(([name, value]) => [
+    name,
+    typeof value === 'string' ? printable(value) : value,
+  ]);
+  return Object.fromEntries(shown) as Row;
 }

@@ -11,10 +11,10 @@ import type { Call, Handlers } from '../api/routes';
 import { keyHandlers } from '../keys/handlers';
 import type { Platform } from '../platform';
 import type { Failover, SlotOfKey } from './answers';
-import { readClients } from './clients';
+import { closeMatching, readClients, readShownLoad } from './clients';
 import { CommandWatch } from './commands';
 import { failoverOf } from './failovers';
-import { HotKeyWatch } from './hot-keys';
+import { readHotKeys } from './hot-keys';
 import { movingTaskOf, readMoveFacts } from './migration';
 import { LONG_REPLY_MS_MAX, managedNodes, type Nodes, type NodesOf } from './nodes';
 import { Progress, type MoveFacts } from './progress';
@@ -31,7 +31,6 @@ const SHARED_MS = 900;
 /** What is kept about a cluster from one answer to the next. */
 class Watches {
   usedMs = 0;
-  readonly hotKeys = new HotKeyWatch();
   readonly commands = new CommandWatch();
   readonly slots = new SlotWatch();
   readonly progress = new Progress();
@@ -71,12 +70,17 @@ export function trafficHandlers({ clock }: World, nodesFor: NodesOf, taskOf: (cl
   }
 
   return {
-    'GET /clusters/{cluster}/hot-keys': (call) =>
-      shared(call, 'hot-keys', (nodes, { hotKeys }) => hotKeys.read(nodes, clock.monotonicMs())),
+    'GET /clusters/{cluster}/hot-keys': (call) => shared(call, 'hot-keys', readHotKeys),
+    'GET /clusters/{cluster}/load': (call) => shared(call, 'load', readShownLoad),
     'GET /clusters/{cluster}/slow-commands': (call) => shared(call, 'slow-commands', readSlowCommands),
     'GET /clusters/{cluster}/commands': (call) =>
       shared(call, 'commands', (nodes, { commands }) => commands.read(nodes, clock)),
     'GET /clusters/{cluster}/clients': (call) => shared(call, 'clients', readClients),
+    'POST /clusters/{cluster}/clients/close'(call) {
+      const { address, name = '', user } = call.input;
+      if ((user ?? address ?? name) === '') throw new Problem('invalid', 'name a user, a client name or an address');
+      return closeMatching(nodesFor(call), call.input);
+    },
     'GET /clusters/{cluster}/slots': (call) => shared(call, 'slots', (nodes, { slots }) => slots.read(nodes, clock)),
     async 'GET /clusters/{cluster}/slot-of'(call): Promise<SlotOfKey> {
       const view = await shared(call, 'view', (nodes) => nodes.view());

@@ -5,6 +5,7 @@
 import * as v from 'valibot';
 import { groupBy } from '../../../base';
 import { nameAndKeyIn } from '../../../commands';
+import { isOwnCheck } from '../clusters/probe-keys';
 import { nodesOf } from '../clusters/records';
 import type { SlowCommand, SlowCommandGroup, SlowCommands } from './answers';
 import type { Nodes } from './nodes';
@@ -39,6 +40,7 @@ export async function readSlowCommands(nodes: Nodes): Promise<SlowCommands> {
     .flatMap(({ answer, node }) =>
       answer.map(({ words, ...entry }) => ({ node: node.id, ...entry, ...nameAndKeyOf(words) })),
     )
+    .filter(({ key }) => !isOwnCheck(key))
     .sort((a, b) => b.atMs - a.atMs || b.durationMs - a.durationMs);
   return {
     commands: newest.slice(0, COMMANDS_MAX),

@@ -24,7 +24,7 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
     async run(context, [name]) {
       const ask = (): Promise<HotKeys> => context.call('GET /clusters/{cluster}/hot-keys', { cluster: name });
       let answer = await ask();
-      // Under a light load the admin needs several samples, and takes one for each request.
+      // A proxy begins to report a second after the first request.
       for (let round = 1; answer.keys.length === 0 && round < HOT_KEY_ROUNDS; round++)
         answer = await sleep(realTimers, SECOND_SAMPLE_MS).then(ask);
       const rows = answer.keys.map((each) => ({
@@ -97,7 +97,7 @@ export const TRAFFIC_VERBS: readonly PlatformVerb[] = [
   {
     name: 'clusters clients',
     syntax: '<cluster>',
-    description: 'the clients of its proxies',
+    description: 'the connections of its applications',
     async run(context, [name]) {
       const answer = await context.call('GET /clusters/{cluster}/clients', { cluster: name });
       const rows = answer.clients.map(({ ageMs, hasOldPassword, idleMs, unsentBytes, ...client }) => ({

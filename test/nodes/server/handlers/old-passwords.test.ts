@@ -1,5 +1,4 @@
 import { expect, test } from 'vitest';
-import { mergeClients } from '../../../../src/platform/admin/traffic/clients';
 import { JournaledNode } from '../journaled';
 
 test.each(['ACL SETUSER default >new', 'CONFIG SET requirepass new requirepass-alternate old'])(
@@ -8,9 +7,13 @@ test.each(['ACL SETUSER default >new', 'CONFIG SET requirepass new requirepass-a
     const server = new JournaledNode(1, { requirepass: 'old' });
     const [admin, worker] = [server.client(), server.client()];
     const namesWithOld = () =>
-      mergeClients([['proxy', admin.say('CLIENT', 'LIST')]])
-        .clients.filter(({ hasOldPassword }) => hasOldPassword)
-        .map(({ name }) => name);
+      admin
+        .say('CLIENT', 'LIST')
+        .split('\n')
+        .filter((client) => / password=old\b/.test(client))
+        .map((client) => / name=(\S*)/.exec(client)![1])
+        // The connection that asks has no name.
+        .filter(Boolean);
     admin.say('AUTH', 'old');
     worker.say('HELLO', '2', 'AUTH', 'default', 'old', 'SETNAME', 'worker');
     expect(namesWithOld()).toEqual([]);

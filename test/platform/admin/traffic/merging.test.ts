@@ -2,7 +2,7 @@
  * How the replies of several nodes become one answer, and what of them is shown.
  */
 import { describe, expect, test } from 'vitest';
-import { mergeClients } from '../../../../src/platform/admin/traffic/clients';
+import { describeClients } from '../../../../src/platform/admin/traffic/clients';
 import { commandSampleOf, CommandWatch } from '../../../../src/platform/admin/traffic/commands';
 import { mergeHotKeys, type HotRows } from '../../../../src/platform/admin/traffic/hot-keys';
 import { shownInfo, shownText } from '../../../../src/platform/admin/traffic/shown-text';
@@ -10,6 +10,7 @@ import { SharedAnswers } from '../../../../src/platform/admin/traffic/handlers';
 import { ratesOf } from '../../../../src/platform/admin/traffic/slots';
 import { groupSlowCommands, nameAndKeyOf } from '../../../../src/platform/admin/traffic/slow-commands';
 import { encodeUtf8, realClock } from '../../../../src/base';
+import type { ConnectedClient } from '../../../../src/operations';
 import { slotOf } from '../../../../src/slots';
 import { viewOf } from '../../../nodes/proxy/cluster';
 
@@ -27,34 +28,19 @@ describe('hot keys', () => {
     ...more,
   });
 
-  test('are added up over the proxies', () => {
-    const newer = [row('a', 300, { 'all-requests': 700, cached: 1 }), row('a', 50, { database: 1 })];
-    const keys = mergeHotKeys([[newer, [row('b', 200), row('a', 100, { writes: 5 })]]], view);
+  test('are added up over the nodes, and left out until they were sampled three times', () => {
+    const rows = [row('a', 300), row('a', 50, { database: 1 }), row('b', 200), row('a', 100, { writes: 5 })];
     const [slot, group] = [slotOf('a'), view.ownerOf(slotOf('a'))!.id];
-    expect(keys).toMatchObject([
+    expect(mergeHotKeys([...rows, row('c', 64, { samples: 2 })], 1000, [rows[0]], view)).toMatchObject([
       { key: 'a', database: 0, slot, group, requests: 400, share: 0.4, bytes: 4000, writes: 5, isCached: true },
       { key: 'b', requests: 200, share: 0.2, isCached: false },
-      { key: 'a', database: 1, requests: 50 },
+      { key: 'a', database: 1, requests: 50, isCached: false },
     ]);
-  });
-
-  test('are averaged over the rounds; only the last says what is cached', () => {
-    const keys = mergeHotKeys([[[row('a', 300, { cached: 1 })]], [[row('b', 100)]]], view);
-    expect(keys).toMatchObject([
-      { key: 'a', requests: 150, share: 0.75, isCached: false },
-      { key: 'b', requests: 50, share: 0.25 },
-    ]);
-  });
-
-  test('are left out until they were sampled three times', () => {
-    const round = (other: string) => [[row('a', 64, { samples: 1 }), row(other, 64, { samples: 1 })]];
-    expect(mergeHotKeys([round('b'), round('c')], view)).toEqual([]);
-    expect(mergeHotKeys([round('b'), round('c'), round('d')], view)).toMatchObject([{ key: 'a', share: 0.5 }]);
   });
 
   test('have no slot if they are cut, or without a view', () => {
-    expect(mergeHotKeys([[[row('k'.repeat(512), 1)]]], view)).toMatchObject([{ slot: null, group: null }]);
-    expect(mergeHotKeys([[[row('a', 1)]]], null)).toMatchObject([{ key: 'a', slot: null, group: null }]);
+    expect(mergeHotKeys([row('k'.repeat(512), 1)], 1, [], view)).toMatchObject([{ slot: null, group: null }]);
+    expect(mergeHotKeys([row('a', 1)], 1, [], null)).toMatchObject([{ key: 'a', slot: null, group: null }]);
   });
 });
 
@@ -155,19 +141,11 @@ test('commands and errors are added up over the proxies, and a restart gives no 
 });
 
 test('the list of clients is bounded, and begins with those that read too slowly', () => {
-  const line = (name: string, unread: number, command = 'get'): string =>
-    `id=1 addr=a:1 laddr=b:2 name=${name} age=5 idle=0 db=3 omem=${unread} cmd=${command} user=app lib-name=ioredis lib-ver= owed=2\n`;
-  const { clients, count } = mergeClients([
-    ['proxy-1', line('', 0).repeat(1500)],
-    ['proxy-2', line('db=9', 70) + line('', 0, 'client|list')],
-  ]);
+  const client = (name: string, unsentBytes: number) =>
+    ({ way: 'proxy', node: 'a:1', user: 'app', name, address: 'b:2', idleMs: 0, unsentBytes }) as ConnectedClient;
+  const all = [...Array.from({ length: 1500 }, () => client('web', 0)), client('\x1b[2J', 70)];
+  const { clients, count, programs } = describeClients({ clients: all, missing: [] }, { withIds: () => 'proxy-2' });
   expect([count, clients.length]).toEqual([1501, 1000]);
-  expect(clients[0]).toMatchObject({
-    proxy: 'proxy-2',
-    address: 'a:1',
-    name: 'db=9',
-    database: 3,
-    library: 'ioredis',
-    owed: 2,
-  });
+  expect(clients[0]).toMatchObject({ proxy: 'proxy-2', name: '\\x1b[2J' });
+  expect(programs).toMatchObject([{ connections: 1500, name: 'web', host: 'b' }, { name: '\\x1b[2J' }]);
 });

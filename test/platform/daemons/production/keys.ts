@@ -103,7 +103,7 @@ async function showTraffic({ testbed, visitor }: Stage, client: Redis): Promise<
   await visitor.sees('NOSCRIPT');
   await expect.poll(() => testbed.cachectl('clusters commands shop')).toMatch(/^SET +\d[^]*^NOSCRIPT /m);
   await visitor.inspect('commands');
-  await visitor.press('Clients');
+  await visitor.go('clusters/shop/clients');
   await visitor.sees('checkout');
   await visitor.inspect('clients');
   await expect.poll(() => testbed.cachectl('clusters clients shop')).toMatch(/checkout +default .* EVALSHA/);
