@@ -3,6 +3,7 @@
  * and iteration.
  */
 import { demand } from '../base';
+import { Part } from './part';
 
 type Eventually<Value> = Value | Promise<Value>;
 
@@ -47,6 +48,8 @@ export function keyvStore(cache: AnyCache): KeyvStore {
   demand(typeof cache?.getMany === 'function', 'keyvStore() takes a cache; is an await missing before openCache()?');
   // Keyv may leave its own prefix out, and a namespace may have a colon.
   const prefix = (): string => `${encodeURIComponent(store.namespace ?? '')}/`;
+  // Keyv promises to keep a value that has no expiry, so the default of a shared cache must not end it.
+  const defaultTtlMs = cache instanceof Part && !cache.isTtlGiven ? Infinity : undefined;
   let isKeyv5 = false;
   const store: KeyvStore & ManyKeys = {
     // Keyv 6 gives its namespace only to a store that has this property, and the methods for many keys.
@@ -60,7 +63,7 @@ export function keyvStore(cache: AnyCache): KeyvStore {
     getMany: async (keys) => cache.getMany(keys.map((key) => prefix() + key)) as never,
     has: async (key) => cache.has(prefix() + key),
     set: async (key, value, ttlMs) =>
-      void (await cache.set(prefix() + key, value as never, ttlMs === undefined ? undefined : Math.max(1, ttlMs))),
+      void (await cache.set(prefix() + key, value as never, ttlMs === undefined ? defaultTtlMs : Math.max(1, ttlMs))),
     delete: async (key) => cache.delete(prefix() + key),
     hasMany: (keys) => Promise.all(keys.map(store.has)),
     setMany: (entries) =>

@@ -55,7 +55,7 @@ export class OpenCache<Value> extends Part<Value> implements SharedCache<Value> 
   readonly report = this.entries.report;
 
   constructor(options: Checked) {
-    super(new Entries(options), '', options.policy);
+    super(new Entries(options), '', options.policy, options.ttlMs !== undefined);
   }
 
   /** Reads would hide a missing right for ever, so it is tried here. */

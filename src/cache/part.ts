@@ -63,6 +63,8 @@ export class Part<Value> implements CachePart<Value> {
     protected readonly entries: Entries,
     private readonly prefix: string,
     private readonly policy: Policy,
+    /** Whether the program has chosen the expiry in the policy. */
+    readonly isTtlGiven: boolean,
   ) {}
 
   async get(given: Key): Promise<Value | undefined> {
@@ -152,7 +154,8 @@ export class Part<Value> implements CachePart<Value> {
   }
 
   part<Inner>(name: string, options: PartOptions = {}): CachePart<Inner> {
-    return new Part(this.entries, `${this.prefix}${name}:`, policyOfPart(name, options, this.policy));
+    const policy = policyOfPart(name, options, this.policy);
+    return new Part(this.entries, `${this.prefix}${name}:`, policy, this.isTtlGiven || options.ttlMs !== undefined);
   }
 
   private keysOf(method: string, keys: readonly Key[]): string[] {

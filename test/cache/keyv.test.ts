@@ -17,3 +17,13 @@ test('both caches are stores as they are, and keyvStore keeps namespaces apart',
     expect(await Promise.all(all.map((keyv) => keyv.get('k')))).toEqual([{ i: 0 }, undefined, { i: 2 }]);
   }
 });
+
+test('a value without an expiry gets only one that the program has given to the cache', async () => {
+  await using server = await startServer();
+  await using cache = await openCache({ name: 'keyv', url: server.url, timeoutMs: 60_000, nearMemory: 0 });
+  const all = [cache, cache.part('short', { ttlMs: 60_000 })].map((each) => new Keyv({ store: keyvStore(each) }));
+  for (const keyv of all) await keyv.setMany([{ key: 'k', value: 1 }]);
+  await server.advance(2 * 3_600_000);
+  expect(await Promise.all(all.map((keyv) => keyv.get('k')))).toEqual([1, undefined]);
+  expect(await all[0].deleteMany(['k', 'none'])).toBe(false);
+});
