@@ -23,8 +23,9 @@ const IS_SUITED = commands.all.map(
     hasOnlyKeys(spec) && !spec.movableKeys && (spec.flags & FLAG_BLOCKING) === 0 && spec.family !== 'transactions',
 );
 const keys = new KeyPositions();
-const prefixed = new BatchedCommand();
-prefixed.buffer = widen(Buffer.allocUnsafeSlow(16 * KIB));
+/** A command with more words or bytes than this has room for passes the middleware. */
+const prefixed = new BatchedCommand(4096);
+prefixed.buffer = widen(Buffer.allocUnsafeSlow(256 * KIB));
 
 export class PrefixShortcut implements Request {
   readonly scriptLimits = '';
@@ -56,9 +57,8 @@ export class PrefixShortcut implements Request {
     if (tenant === null || (tenant !== this.tenant && this.owed > 0)) return false;
     if (commandEnd - commandStart + argc * (tenant.prefix.length + HEAD_BYTES_MAX) > prefixed.buffer.length)
       return false;
-    if (!this.isAdmitted(tenant, spec, commandEnd - commandStart + tenant.prefix.length)) return false;
     writePrefixed(spec, command, tenant.prefix);
-    return this.choose(prefixed, tenant);
+    return this.isAdmitted(tenant, spec, prefixed.commandEnd) && this.choose(prefixed, tenant);
   }
 
   /** The way through the middleware has the refusals, and can wait for the rate and for the data nodes. */

@@ -142,3 +142,13 @@ test('rateLimit and readThrough import only public names', () => {
   expect(names).not.toEqual([]);
   expect(names.filter((name) => !known.has(name.replace('type ', '').trim()))).toEqual([]);
 });
+
+test.each([70, 2047, 2048])('a command with %i keys gets the prefix for each', async (count) => {
+  const { client, server } = await gatewayWith([keyPrefix(() => 'ada:')]);
+  const keys = Array.from({ length: count }, (_, i) => `{t}${i}`);
+  const values = keys.map((_, i) => (i === 0 ? 'long'.repeat(20_000) : String(i)));
+  await client.command('GET', keys[0]);
+  await client.command('MSET', ...keys.flatMap((key, i) => [key, values[i]]));
+  expect(await client.command('MGET', ...keys)).toEqual(values);
+  expect(server.command('MGET', ...keys.map((key) => `ada:${key}`))).toEqual(values);
+});
