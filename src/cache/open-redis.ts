@@ -5,7 +5,7 @@
  * keeps one idle connection of its own, and starts the server again when that closes.
  */
 import { connect, type Socket } from 'node:net';
-import type { ConnectionOptions, SecureContextOptions } from 'node:tls';
+import type { ConnectionOptions } from 'node:tls';
 import { ASYNC_DISPOSE, CacheError, checkOptions, ignore, realTimers } from '../base';
 import { namingOf } from '../net';
 import { LocalServer } from './local-server';
@@ -97,7 +97,7 @@ function untilLoaded(socket: Socket): Promise<void> {
 
 async function openRemote(
   url: string,
-  given: SecureContextOptions | undefined,
+  given: OpenRedisOptions['tls'],
   report: (error: Error) => void,
 ): Promise<OpenedRedis> {
   const remote = new Remote(url, { timeoutMs: CONNECT_MS, tls: given });
@@ -109,7 +109,7 @@ async function openRemote(
     .catch((error: CacheError) => (isOutage(error) ? report(error) : Promise.reject(error)));
   const tls = given ?? (usesTls ? {} : undefined);
   const login = { ...(user && { username: user }), ...(password && { password }) };
-  const own = { ...address, ...(tls && { tls: { ...tls, ...namingOf([address.host]) } }) };
+  const own = { ...address, ...(tls && { tls: { ...tls, ...namingOf([tls.servername ?? address.host]) } }) };
   const viaSentinels = {
     sentinels,
     name,
@@ -121,7 +121,7 @@ async function openRemote(
   };
   const ioredis = { ...(name === null ? own : viaSentinels), ...login, db: database, socketTimeout: REPLY_MS };
   const checkServerIdentity: ConnectionOptions['checkServerIdentity'] = (host, certificate) =>
-    namingOf([remote.server.address.host]).checkServerIdentity!(host, certificate);
+    namingOf([tls?.servername ?? remote.server.address.host]).checkServerIdentity!(host, certificate);
   let relay: ReturnType<typeof startRelay> | undefined;
   return {
     ioredis,

@@ -31,7 +31,7 @@ export interface SharedCacheOptions extends PartOptions {
   /** A cluster or a Redis in place of the local server, whose own settings then count. The default comes from SLOTCACHE_URL, or from the variables of `slotcache url --sentinel`. With `false`, those are ignored. */
   readonly url?: string | false | undefined;
   /** Options such as `ca`, with the contents of the files, for the TLS of that connection. Its certificate is always checked. */
-  readonly tls?: SecureContextOptions | undefined;
+  readonly tls?: (SecureContextOptions & { readonly servername?: string }) | undefined;
   /** How many bytes of hot values this process keeps for itself; 0 for none. The default is 16 MiB. */
   readonly nearMemory?: number | string | undefined;
   /** Whether readers share one deeply frozen object, which is faster than a copy. Its Dates cannot be changed either. A value with a Map, a Set or a Buffer is still copied. */

@@ -103,6 +103,20 @@ test.each(rounds([NAMES[1]], NAMES))(
   },
 );
 
+test.runIf(rounds(false, true))('all clients leave a silent master, also one that only subscribes', async () => {
+  await using cluster = await startCluster({ directClients: true, configs: 1, groups: 1, replicas: 2 });
+  const redis = await openAt(cluster, NAMES[1]);
+  await using cache = await openCache({ ...SHOP, name: 'events', onError: () => undefined });
+  const publisher = ioredisOf(redis);
+  const subscriber = await nodeRedisOf(redis);
+  await subscriber.subscribe('news', () => undefined);
+  await Promise.all([publisher.ping(), cache.set('k', 'before')]);
+  await cluster.freeze('1 master');
+  await cache.set('k', 'after');
+  expect(await cache.get('k')).toBe('after');
+  await expect.poll(() => publisher.publish('news', ''), { timeout: 30_000 }).toBe(1);
+});
+
 test('a URL gives each client its login and database, and a wrong password is refused', async () => {
   const password = 'p@ss/word%';
   await using server = await startServer({ requirepass: password });

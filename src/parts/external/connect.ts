@@ -22,8 +22,8 @@ export interface ConnectOptions extends DecodeOptions, ClientEvents {
   readonly protocol?: 2 | 3;
   /** The time for connecting and logging in. The default is 10 s. */
   readonly timeoutMs?: number;
-  /** Turns TLS on, as `rediss://` does, with such options as `ca`, `cert` and `key`. */
-  readonly tls?: SecureContextOptions;
+  /** Turns TLS on, as `rediss://` does, with such options as `ca`, `cert` and `key`. With `servername`, the certificate must have that name in place of the host. */
+  readonly tls?: SecureContextOptions & { readonly servername?: string };
 }
 
 /**
@@ -45,7 +45,7 @@ export async function connectTo(server: Server, options: ConnectOptions, network
   const { address, database, password, user, usesTls } = server;
   const context =
     usesTls || tls !== undefined
-      ? { secureContext: createSecureContext(tls), naming: (host: string) => namingOf([host]) }
+      ? { secureContext: createSecureContext(tls), naming: (host: string) => namingOf([tls?.servername ?? host]) }
       : null;
   const connecting = Client.connect(address, realTimers, options, options, context, network);
   const loggedIn = connecting.then(async (client) => {

@@ -29,7 +29,8 @@ afterEach(killChildren);
 /** Each prints the start and the end of every write that has succeeded. */
 async function startWriters(machine: Machine): Promise<Record<string, Child>> {
   const variables = (await machine.cachectl('url', '--sentinel', '--direct')).trim().split('\n');
-  const env = { ...process.env, ...Object.fromEntries(variables.map((line) => line.split('='))) };
+  // With the variables of the test runner, openRedis would start a private server.
+  const env = { PATH: process.env['PATH'], ...Object.fromEntries(variables.map((line) => line.split('='))) };
   const port = freePort();
   const file = join(makeFolder(), 'haproxy.cfg');
   writeFileSync(file, (await machine.cachectl('url', '--haproxy')).replace(':6379', `:${port}`));
