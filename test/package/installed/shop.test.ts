@@ -79,7 +79,8 @@ class Shop {
       await until('the price is known', async () => (await this.ask('price')) === price);
       this.orders.push((await this.ask('order', `order-${this.visits}`)) as string);
     }
-    for (const id of this.orders) await until(`${id} is done`, async () => (await this.ask('state', id)) === 'completed');
+    for (const id of this.orders)
+      await until(`${id} is done`, async () => (await this.ask('state', id)) === 'completed');
     expect(await this.ask('state', 'later')).toBe('delayed');
   }
 }
