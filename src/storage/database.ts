@@ -87,7 +87,7 @@ export class Database {
     const record = this.peek(key);
     if (record !== 0) this.records.setAccess(record, this.keyspace.usedStamp(record));
     else this.keyspace.eviction.s3fifo?.missed(this);
-    if (this.compression.isActive) this.compression.used(this, record);
+    if (this.compression.isListening) this.compression.used(this, record);
     return record;
   }
 
@@ -152,7 +152,7 @@ export class Database {
     this.countType(type, 1);
     if (expiryAtMs !== NO_EXPIRY) this.noteExpiry(NO_EXPIRY, expiryAtMs);
     this.keyspace.eviction.s3fifo?.added(this, record);
-    if (this.compression.isActive) this.compression.added(this, record);
+    if (this.compression.isListening) this.compression.added(this, record);
     this.probe?.written(this, record);
     ledger?.added(this, record);
     return record;
@@ -175,12 +175,12 @@ export class Database {
   ): Address {
     this.changing(record, start, end);
     const stamp = this.keyspace.writtenStamp(record);
-    const { isActive } = this.compression;
+    const { isListening } = this.compression;
     const isPlain =
-      type === TYPE_STRING && expiryAtMs === NO_EXPIRY && (!isActive || this.records.form(record) === FORM_PLAIN);
+      type === TYPE_STRING && expiryAtMs === NO_EXPIRY && (!isListening || this.records.form(record) === FORM_PLAIN);
     const isDone = isPlain && this.records.restampString(record, encoding, valueLength, stamp);
     const result = isDone ? record : this.rewrite(record, type, encoding, valueLength, expiryAtMs, keepValue, stamp);
-    if (isDone && isActive) this.compression.added(this, record);
+    if (isDone && isListening) this.compression.added(this, record);
     this.probe?.written(this, result);
     return result;
   }
@@ -195,12 +195,12 @@ export class Database {
     stamp: number,
   ): Address {
     const { ledger } = this.keyspace;
-    const { isActive } = this.compression;
+    const { isListening } = this.compression;
     if (type === TYPE_STRING) ledger?.requireRoom(valueLength - this.records.valueLength(record));
-    const form = isActive ? this.records.form(record) : FORM_PLAIN;
-    const bytes = isActive ? this.records.sizeOf(record) : 0;
+    const form = isListening ? this.records.form(record) : FORM_PLAIN;
+    const bytes = isListening ? this.records.sizeOf(record) : 0;
     const result = this.reshape(record, type, encoding, valueLength, expiryAtMs, keepValue, stamp);
-    if (isActive) this.compression.replaced(this, result, form, bytes, keepValue);
+    if (isListening) this.compression.replaced(this, result, form, bytes, keepValue);
     ledger?.changing(this, result);
     return result;
   }
@@ -277,7 +277,7 @@ export class Database {
       this.size++;
       const expiry = this.records.expiry(made[i]);
       if (expiry !== NO_EXPIRY) this.noteExpiry(NO_EXPIRY, expiry);
-      if (this.compression.isActive) this.compression.added(this, made[i]);
+      if (this.compression.isListening) this.compression.added(this, made[i]);
       this.probe?.written(this, made[i]);
       this.keyspace.ledger?.added(this, made[i]);
       this.keys.anticipate(slots[i]);

@@ -47,6 +47,9 @@ const INSISTING_TICKS = 5;
 /** After so many values in a row that did not shrink, only one in so many is tried. */
 const FAILURES_MAX = 1024;
 const TRIED_EVERY = 251;
+/** If `auto` has left out more than so many in one round of `decide`, it ignores all writes in the next rounds. */
+const UNTRIED_MAX = 256;
+const DEAF_ROUNDS = 15;
 /** Dictionaries contain parts of values that may have been deleted since. The page on security states this time. */
 const RENEWAL_MS = 12 * 60 * MINUTE_MS;
 /** A closed dictionary is not worth its memory if it holds less than this multiple of that. */
@@ -66,8 +69,10 @@ export interface CompressionHost {
 }
 
 export class Compression implements HotValueOwner {
-  /** Whether writes must be reported here. While it is false, no record is compressed. */
+  /** While it is false, no record is compressed. */
   isActive = false;
+  /** Whether reads and writes must be reported here. That is true whenever a record is compressed or queued. */
+  isListening = false;
   /** Whether `catchUp` must be called after this command. */
   isBehind = false;
   /** Whether the data come from a node that compresses, or from its files. */
@@ -88,7 +93,7 @@ export class Compression implements HotValueOwner {
   /** Whether it is wanted, needed or inherited. */
   private isOn = false;
   private insistingTicks = 0;
-  /** Whether `auto` has left out values since the last sweep began. */
+  /** Whether values that may shrink were left out since the last sweep began. */
   private hasSkipped = false;
   private limitBytes = Infinity;
   private budgetBytes = PLAIN_BYTES_MIN;
@@ -99,6 +104,10 @@ export class Compression implements HotValueOwner {
   private resting = 0;
   private rested = 0;
   private untried = 0;
+  private untriedAtDecision = 0;
+  /** The written values that were not tried since a sweep last began to try all. */
+  private untriedBytes = 0;
+  private deafRounds = 0;
   private steps = 0;
   /** The hashes that a change has made plain since the last sweep began. */
   private editedBytes = 0;
@@ -160,6 +169,7 @@ export class Compression implements HotValueOwner {
 
   turn(mode: boolean | 'auto'): void {
     this.mode = mode;
+    this.isListening = this.isActive;
     this.measure();
     this.switchTo(mode === true || this.isInherited || (this.isOn && this.isNeededAbove(ENDING_SHARE)));
   }
@@ -168,13 +178,22 @@ export class Compression implements HotValueOwner {
   decide(mayBegin: boolean): void {
     if (!this.isOn && mayBegin && this.isNeededAbove(AMPLE_SHARE)) this.begin();
     else if (this.isOn && this.mode === 'auto' && !this.isInherited) this.switchTo(this.isNeededAbove(ENDING_SHARE));
+    const isFutile = this.mode === 'auto' && this.untried - this.untriedAtDecision > UNTRIED_MAX;
+    this.untriedAtDecision = this.untried;
+    this.deafRounds = isFutile && this.insistingTicks === 0 ? DEAF_ROUNDS : Math.max(0, this.deafRounds - 1);
+    // Reports cost a write some percent (measured), so a node that gains nothing by them does without.
+    const isUnused = this.keyspace.records.compressed.count === 0 && this.queue.length === 0 && !this.hot?.heldBytes;
+    this.isListening = this.isActive && !(isUnused && (this.isPaused || this.deafRounds > 0));
+    this.hasSkipped ||= this.isPaused && !this.isListening;
   }
 
-  /** Ends a pause, and prevents one for some seconds. Returns whether there was one. */
+  /** Ends a pause, and prevents one for some seconds. Returns whether that may gain memory. */
   insist(): boolean {
-    const { isPaused } = this;
+    const hasMissed = this.isPaused || this.isListening !== this.isActive;
     this.insistingTicks = INSISTING_TICKS;
-    return isPaused;
+    this.hasSkipped ||= this.isListening !== this.isActive;
+    this.isListening = this.isActive;
+    return hasMissed;
   }
 
   private isNeededAbove(share: number): boolean {
@@ -233,7 +252,7 @@ export class Compression implements HotValueOwner {
   /** Returns a record whose value may be changed in place. Throws OUT_OF_MEMORY. */
   editable(database: Database, record: Address): Address {
     const { records } = this.keyspace;
-    if (!this.isActive || record === 0 || !records.hasForms(record)) return record;
+    if (!this.isListening || record === 0 || !records.hasForms(record)) return record;
     if (records.form(record) === FORM_PLAIN) this.added(database, record);
     if (!records.isCompressed(record)) return record;
     record = this.converter.expand(database, database.slot, database.hash | 0, record);
@@ -297,10 +316,16 @@ export class Compression implements HotValueOwner {
 
   /** Begins a sweep for the values that are known to be plain. Returns whether one runs that may gain memory. */
   private hasSweep(isUrgent: boolean): boolean {
-    if (!this.mayGrow) return false;
-    const isDue = this.editedBytes > 0 || (isUrgent && (this.hasSkipped || this.converter.hasFounded));
-    if (isDue && this.sweep === null) this.beginSweep();
-    return this.sweep !== null;
+    if (!this.mayGrow || this.sweep !== null) return this.mayGrow;
+    const hasUntried = this.hasSkipped || this.untriedBytes > this.limitBytes * PLAIN_SHARE_OF_LIMIT;
+    if (isUrgent && hasUntried) {
+      // Samples may be too few for a dictionary, and so miss that the data have changed.
+      for (const { keys } of this.keyspace.usedDatabases()) keys.failedCompressions = 0;
+      this.untriedBytes = 0;
+    }
+    const isDue = this.editedBytes > 0 || (isUrgent && (hasUntried || this.converter.hasFounded));
+    if (isDue) this.beginSweep();
+    return isDue;
   }
 
   /** Works until `isTimeUp()` returns true, but does at least one step. Returns whether all is done. */
@@ -367,12 +392,12 @@ export class Compression implements HotValueOwner {
 
   private activate(): void {
     if (!this.isActive) this.renewedAtMs = this.keyspace.nowMs;
-    this.isActive = true;
+    this.isActive = this.isListening = true;
     this.measure();
   }
 
   private deactivate(): void {
-    this.isActive = false;
+    this.isActive = this.isListening = false;
     this.hot = null;
     this.clear();
   }
@@ -404,7 +429,12 @@ export class Compression implements HotValueOwner {
   private enqueue(database: Database, record: Address): void {
     const { records } = this.keyspace;
     this.hasSkipped ||= this.isPaused;
-    if (this.isPaused || !this.isWorthTrying(database) || !this.converter.isEligible(record)) return;
+    if (this.isPaused) return;
+    if (!this.isWorthTrying(database)) {
+      this.untriedBytes += records.sizeOf(record);
+      return;
+    }
+    if (!this.converter.isEligible(record)) return;
     records.setForm(record, FORM_WAITING);
     this.queue.push(database);
     this.queue.push(database.slot);
@@ -433,7 +463,7 @@ export class Compression implements HotValueOwner {
     const database = queue.shift() as Database;
     const wasSkipping = database.keys.failedCompressions >= FAILURES_MAX;
     this.convert(database, queue.shift() as number, queue.shift() as number);
-    if (wasSkipping && database.keys.failedCompressions === 0) this.wantSweep(0);
+    this.hasSkipped ||= wasSkipping && database.keys.failedCompressions === 0;
     this.keyspace.eviction.s3fifo?.shrank(Math.max(0, usedBytes - arena.usedBytes));
     // No tick comes while a node loads its files.
     if (++this.steps % STEPS_PER_TIDY === 0) this.measure();
@@ -441,6 +471,7 @@ export class Compression implements HotValueOwner {
 
   /** Gives the keys with this hash the form that they should have now. */
   private convert(database: Database, slot: number, hash: number): void {
+    this.isListening = true;
     const { converter, found } = this;
     const { records } = this.keyspace;
     const expands = !this.isOn && this.fitsPlain;

@@ -86,6 +86,16 @@ test('random bytes in one database do not hide the documents in the next', () =>
   expect(fill(2 * FULL)).toBe(2 * FULL);
 });
 
+test('after many random values it ignores writes for a while, but not so that it refuses a document', () => {
+  const { fill, node, pass } = start();
+  for (let i = 0; i < 3; i++) {
+    fill(0.8 * FULL, noiseOf);
+    pass(1);
+  }
+  expect(node.keyspace.compression.isListening).toBe(false);
+  expect(fill(2 * FULL)).toBe(2 * FULL);
+});
+
 test('a busy cache evicts, and compresses when it has time again', () => {
   const { eviction, fill, pass, values } = start(CACHE);
   pass(3, 1);

@@ -37,7 +37,7 @@ const maxmemory: Setting<number> = {
 const valueCompression = single<boolean | 'auto'>(
   'auto',
   {
-    takes: 'auto, yes or no',
+    takes: 'one of auto, yes, no',
     does: 'Compresses strings and small hashes in memory, with dictionaries that the node learns from its own values. `auto`: only when they near `maxmemory`.',
   },
   (text) => {
