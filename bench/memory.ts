@@ -84,7 +84,7 @@ export async function benchMemory(options: Options): Promise<Report> {
 /** S3-FIFO writes to all of its memory only when it evicts. So this server has room for about nine keys in ten. */
 async function s3fifoRow(keys: number, peers: number): Promise<string[]> {
   const settings = ['--maxmemory', String(64 * keys), '--maxmemory-policy', 'allkeys-s3fifo'];
-  const server = await ServerProcess.start(withSettings(CACHE_SERVER, ...settings));
+  const server = await ServerProcess.start(withSettings(CACHE_SERVER, ...settings, '--value-compression', 'no'));
   const gauge = await Gauge.forMemory(server);
   await load(server.port, SET_KEY, 0, keys, NUMBERS_MAX);
   const { residentBytes } = await gauge.growth();

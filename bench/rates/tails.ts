@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { askOf, infoOf } from '../../test/harness/node';
 import { insist, PATIENCE_MS, sleep, until } from '../../test/harness/until';
 import { infoField } from '../gauge';
-import { load, NUMBERS_MAX, Template } from '../loader';
+import { ask, load, NUMBERS_MAX, Template } from '../loader';
 import { newCluster } from '../managed-groups';
 import { newestPeers } from '../peers';
 import { BenchError, scratchDirectory, ServerProcess, type Program } from '../processes';
@@ -48,6 +48,8 @@ const SCENARIOS: Readonly<Record<string, Scenario>> = {
     }),
   'evicting, from the first key on': (program) =>
     withServer(program, ['--maxmemory', '60mb', '--maxmemory-policy', 'allkeys-lru'], async (server) => {
+      // These values would shrink to nothing. The peers refuse the setting.
+      await ask(server.port, 'CONFIG SET value-compression no');
       await send(server.port, { ...GROWING, seconds: 2 });
       const latencies = await send(server.port, GROWING);
       if ((await infoField(server, 'evicted_keys', 'stats')) === 0) throw new BenchError('no key was evicted');

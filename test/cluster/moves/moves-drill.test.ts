@@ -19,7 +19,8 @@ const SLOT = slotOf('t');
 async function twoGroups(ofTarget: Record<string, string> = {}, proxy: Record<string, string> = {}) {
   const stage = await startMoveStage(proxy);
   const source = await stage.addGroup(await stage.ours());
-  const target = await stage.addGroup(await stage.ours(1, ofTarget));
+  // The values of these tests would shrink to nothing.
+  const target = await stage.addGroup(await stage.ours(1, { 'value-compression': 'no', ...ofTarget }));
   return { ...stage, source, target };
 }
 

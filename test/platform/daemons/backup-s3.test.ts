@@ -142,7 +142,7 @@ describe.skipIf(!hasMinio)('the platform (needs minio)', () => {
     await lost.cachectl(`clusters create full --when-full evict --maxmemory 16mb ${SMALL}`);
     const writer = await connect(lost, 'full');
     for (let i = 0; i < 100; i++)
-      await writer.mset(Array.from({ length: 100 }, (_, j) => [`${i}:${j}`, randomBytes(2000).toString('hex')]).flat());
+      await writer.mset(Array.from({ length: 100 }, (_, j) => [`${i}:${j}`, randomBytes(4000)]).flat());
     const keys = await writer.dbsize();
     expect(keys).toBeLessThan(10_000);
     await lost.cachectl('clusters backups create full');
