@@ -245,7 +245,10 @@ async function emptied(server: ServerProcess, roomBytes: number): Promise<Client
   ]);
   if (server.name === CACHE_SERVER.name) await client.command('CONFIG', 'RESETSTAT');
   // Equal values would shrink to nothing, and policies are compared at equal sizes.
-  if ((await infoField(server, 'slotcache_compression_saved_bytes', 'memory')) === null && server.name === CACHE_SERVER.name)
+  if (
+    (await infoField(server, 'slotcache_compression_saved_bytes', 'memory')) === null &&
+    server.name === CACHE_SERVER.name
+  )
     await client.command('CONFIG', 'SET', 'value-compression', 'no');
   const emptyBytes = server.name === CACHE_SERVER.name ? 0 : await infoField(server, 'used_memory', 'memory');
   await client.command('CONFIG', 'SET', 'maxmemory', Math.round(roomBytes + (emptyBytes ?? 0)));

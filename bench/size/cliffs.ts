@@ -26,7 +26,16 @@ type Costs = Record<Job, { cpuMicros: number; turnMs: number; extraBytes: number
 
 const WRITES_PER_SECOND = 5000;
 const SAMPLE_EVERY_MS = 20;
-const FLAGS = ['--save', '', '--enable-debug-command', 'yes', '--maxmemory-policy', 'allkeys-lru', '--value-compression', 'no'];
+const FLAGS = [
+  '--save',
+  '',
+  '--enable-debug-command',
+  'yes',
+  '--maxmemory-policy',
+  'allkeys-lru',
+  '--value-compression',
+  'no',
+];
 const EXPIRE_SOME = `local page = redis.call('SCAN', ARGV[1], 'COUNT', 10000)
   for _, key in ipairs(page[2]) do redis.call('PEXPIRE', key, 1) end
   return page[1]`;

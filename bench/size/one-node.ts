@@ -20,7 +20,16 @@ const CHECKED_KEYS = 10_000;
 
 export async function benchHuge(options: Options): Promise<Report> {
   const numbers = options.quick ? NUMBERS_MAX / 100 : NUMBERS_MAX;
-  const flags = ['--save', '', '--maxmemory-policy', 'allkeys-lru', '--memory-limit', '21gb', '--value-compression', 'no'];
+  const flags = [
+    '--save',
+    '',
+    '--maxmemory-policy',
+    'allkeys-lru',
+    '--memory-limit',
+    '21gb',
+    '--value-compression',
+    'no',
+  ];
   const node = newCluster({ groups: [] }).newNode('server', 'huge', flags);
   addProbe(node);
   await node.start();

@@ -171,7 +171,8 @@ test('it takes RDB files of other slots, and deletes nothing before it has check
 });
 
 test('a store or a cache that is too small is left as it is, unless that is forced', async () => {
-  for (const server of cluster.servers) await askOf(server, ['CONFIG', 'SET', 'maxmemory', '4mb', 'value-compression', 'no']);
+  for (const server of cluster.servers)
+    await askOf(server, ['CONFIG', 'SET', 'maxmemory', '4mb', 'value-compression', 'no']);
   await expect(cluster.cachectl('backups', 'restore', dump)).rejects.toThrow(
     /group \d would hold .*no key was restored/,
   );

@@ -35,6 +35,7 @@ export {
   REDIS_7_4,
   RELEASES,
   SAME_VERSION,
+  CODEC_LEVEL,
   STREAM_LEVEL,
   type Release,
 } from './releases';

@@ -80,6 +80,8 @@ const QUESTIONS = [...PROBES.map(([command]) => command), 'BF.LOADCHUNK', 'JSON.
 export const SAME_VERSION = 'slotcache-0.1.0';
 /** A further capability, which says that a replica has JSON, Bloom filters and the commands of Redis 8.10. */
 export const STREAM_LEVEL = 'slotcache-stream-2';
+/** The capability of a replica whose compressed values are as small as those of this release. */
+export const CODEC_LEVEL = 'slotcache-codec-2';
 /** What our replicas send as REPLCONF VERSION. Valkey 9 sends no fields with expiries to an older version. */
 export const ANNOUNCED_VERSION = '9.0.0';
 

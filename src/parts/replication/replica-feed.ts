@@ -56,6 +56,7 @@ export class ReplicaFeed {
   takesBatches = false;
   knowsEndMark = false;
   knowsPsync2 = false;
+  knowsCodec = false;
   /** It reads the stream but keeps no data, so it is no good replica, and a shutdown does not wait for it. */
   isObserver = false;
   /** It wants a snapshot without the stream after it. */

@@ -3,6 +3,7 @@ import { expect, test, vi } from 'vitest';
 import { MIB } from '../../../src/base';
 import { CompressionDriver } from '../../../src/nodes/server/memory/compression';
 import { infoField } from '../../../src/parts/metrics';
+import type { ReplicaFeed } from '../../../src/parts/replication';
 import { JournaledNode, replayed } from '../../nodes/server/journaled';
 import { checkCounts, documentOf, noiseOf } from './values';
 
@@ -138,6 +139,14 @@ test.each([
   fill(2 * FULL);
   pass();
   expect(values.count > 0).toBe(compresses);
+});
+
+test.each([true, false])('it compresses only if its replica has the same codec: %s', (knowsCodec) => {
+  const { fill, node, values } = start();
+  node.replication.feeds.all.push({ knowsCodec } as ReplicaFeed);
+  fill(2 * FULL);
+  node.replication.feeds.all.pop();
+  expect(values.count > 0).toBe(knowsCodec);
 });
 
 test('the first tenant makes the values plain', () => {

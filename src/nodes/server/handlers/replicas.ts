@@ -13,6 +13,7 @@ import {
   NEWEST_RELEASE,
   OBSERVER,
   releaseOfVersion,
+  CODEC_LEVEL,
   STREAM_LEVEL,
   TAKES_STALE,
   TELL_END,
@@ -152,6 +153,7 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
     else if (call.is(value, OBSERVER)) feed.isObserver = true;
     else if (call.is(value, TAKES_STALE)) feed.takesStale = true;
     else if (call.is(value, TELL_END)) feed.awaitsEnd = true;
+    else if (call.is(value, CODEC_LEVEL)) feed.knowsCodec = true;
     else if (call.is(value, STREAM_LEVEL)) feed.release = NEWEST_RELEASE;
     else Object.assign(feed, memberIn(call.shortText(value)));
   } else if (call.is(i, 'version')) {

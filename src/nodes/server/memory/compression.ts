@@ -46,6 +46,9 @@ export function bindCompression(node: DataNode): void {
 function savedBytesMaxOf(node: DataNode): number {
   const { maxmemory } = node.settings.values;
   if (maxmemory < LIMIT_BYTES_MIN || hasDistrust(node)) return 0;
+  // A Redis or an older release would need more memory for the same data, and would evict them after a failover.
+  if (node.replication.feeds.all.some((feed) => !(feed.knowsCodec || feed.isObserver || feed.wantsOnlySnapshot)))
+    return 0;
   // Plain values can still fill the memory when compression has stopped.
   return Math.max(0, node.diskSpace.plainBytesMax - maxmemory);
 }

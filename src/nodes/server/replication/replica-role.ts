@@ -20,6 +20,7 @@ import { addressText, asInsider, latestClientTls, networkOf, NO_CONNECTION, type
 import {
   ANNOUNCED_VERSION,
   memberCapability,
+  CODEC_LEVEL,
   STREAM_LEVEL,
   STREAM_PIECE_BYTES,
   TELL_END,
@@ -353,6 +354,7 @@ export class ReplicaRole implements Flushable {
       version: ANNOUNCED_VERSION,
       capabilities: [
         STREAM_LEVEL,
+        CODEC_LEVEL,
         TELL_END,
         ...(controlPlane ? [memberCapability(controlPlane.identity.node, runId)] : []),
       ],
