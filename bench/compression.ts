@@ -87,7 +87,7 @@ export async function benchCodec(options: Options): Promise<Report> {
     name: 'codec',
     title: 'value-compression ÷ that of the last release',
     method: [
-      `The public documents are those of the bench "compression". Each other kind has ${bytes / MIB} MiB of generated values. Memory is the growth of used_memory, with keys and dictionaries.`,
+      `The public documents are those of the bench "compression". Each other kind has ${bytes / MIB} MiB of generated values. Memory is the growth of used_memory_dataset, with keys and dictionaries.`,
       'CPU is that of all threads. One client sends pipelines of 16, and reads each key in turn. The CPU of SET includes the training.',
       ...(await circumstances(programs, options)),
     ],
@@ -102,7 +102,7 @@ export async function benchCodec(options: Options): Promise<Report> {
 async function measureKind(servers: ServerProcess[], values: readonly Buffer[]): Promise<number[]> {
   const clients = await Promise.all(servers.map((server) => open(server)));
   const usedBytes = () =>
-    Promise.all(servers.map(async (server) => (await infoField(server, 'used_memory', 'memory'))!));
+    Promise.all(servers.map(async (server) => (await infoField(server, 'used_memory_dataset', 'memory'))!));
   const growth = (before: number[], after: number[]): number => (after[0] - before[0]) / (after[1] - before[1]);
   const cpuRatioOf = async (commands: readonly Command[]): Promise<number> => {
     const before = servers.map((server) => server.cpuMicros());

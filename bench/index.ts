@@ -28,7 +28,7 @@ import { benchSharedCosts } from './shared-costs';
 import { benchLimits } from './limits';
 import { benchMemory } from './memory';
 import { benchAutoCompression } from './auto-compression';
-import { benchCompression } from './compression';
+import { benchCodec, benchCompression } from './compression';
 import { benchMisses } from './misses';
 import { benchModules } from './modules';
 import { benchMoves } from './moves';
@@ -84,6 +84,7 @@ Questions
   connections  new connections, a burst of them, TLS: cache-server with both transports and redis-server
   memory       bytes per key, V8 heap, pauses while loading: cache-server, Redis and Valkey
   compression  what value-compression saves and costs, beside Valkey
+  codec        the same for many kinds of value, beside the release in SLOTCACHE_LAST_RELEASE
   auto         the same for its default: memory at the first OOM, and CPU where it cannot gain
   misses       misses at equal memory, by policy of eviction: cache-server and its peers; the estimates of hits
   reclaim      memory that stays after data or replies were freed: cache-server and redis-server
@@ -188,6 +189,7 @@ const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['memory', benchMemory],
   ['misses', benchMisses],
   ['compression', benchCompression],
+  ['codec', benchCodec],
   ['auto', benchAutoCompression],
   ['reclaim', benchReclaim],
   ['expiry', benchExpiry],
