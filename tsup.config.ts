@@ -115,9 +115,6 @@ ${readdirSync('native')
   .filter((name) => name.endsWith('.node'))
   .map((name) => `  require("fs").statSync(require("path").join(__dirname, "../native/${name}"));\n`)
   .join('')}};\n`;
-/** Node 21 to 22.2 lack `getBuiltinModule`, and bundlers do not understand every use of `createRequire`. */
-const GET_BUILTIN = `import $module from "module";
-const $builtin = process.getBuiltinModule ?? $module.createRequire(process.execPath);\n`;
 
 /** Turns the clause of an import into declarations that take their values from an expression. */
 const declarationsOf = (clause: string, value: string): string =>
@@ -147,10 +144,7 @@ const cheapenImports: Plugin = {
       if (clause === undefined) return '';
       // The `createRequire` of Jest must find ioredis, so that the kit and the test share it.
       if (this.format === 'cjs' && source === 'module') return line;
-      if (isBuiltin(source)) {
-        heads.add(GET_BUILTIN);
-        return declarationsOf(clause, `$builtin("${source}")`);
-      }
+      if (isBuiltin(source)) return declarationsOf(clause, `process.getBuiltinModule("${source}")`);
       if (!REQUIRED.includes(source)) return line;
       heads.add(`import $required from "./${relative(dirname(path), REQUIRING_FILE).replaceAll('\\', '/')}";\n`);
       return declarationsOf(clause, `$required["${source}"]`);
@@ -220,7 +214,7 @@ const PASSES: Record<string, Options> = {
 };
 
 export default defineConfig(({ name = 'esm' }) => ({
-  target: 'node20',
+  target: 'node26',
   platform: 'node',
   splitting: true,
   // We use a small part of valibot. Loading all of it would add about 2 % to the start of a data node (measured).

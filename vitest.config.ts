@@ -41,7 +41,6 @@ const ISOLATED = [
  * The workers fill the cores, so more threads for V8 would only take turns.
  */
 const QUICK_FLAGS = ['--no-turbo-inlining', '--no-flush-bytecode', '--min-semi-space-size=32', '--v8-pool-size=1'];
-if (process.version.startsWith('v20.')) QUICK_FLAGS.push('--interrupt-budget=600000');
 
 const matches = (file: string, patterns: readonly RegExp[]) => patterns.some((pattern) => pattern.test(file));
 const isSlowFile = (file: string) => isSlow(file.slice('test/'.length, -'.test.ts'.length));
@@ -113,7 +112,7 @@ const fastModules: Plugin = {
   configureVitest(context) {
     // The cache of transformed modules holds resolved imports, which are wrong once a file has become a folder.
     const indexes = ['src', 'test'].flatMap((folder) => filesIn(folder, 'index.ts')).join();
-    context.experimental_defineCacheKeyGenerator(() => indexes);
+    context.defineCacheKeyGenerator(() => indexes);
   },
 };
 
@@ -150,7 +149,7 @@ export default defineConfig(({ mode }) => {
       maxWorkers: 3,
       execArgv: isLong ? [] : QUICK_FLAGS,
       sequence: { sequencer: LongestFirst },
-      experimental: { fsModuleCache: true },
+      fsModuleCache: true,
       projects: PROJECTS.map((project) => ({
         extends: true,
         mode,

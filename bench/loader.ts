@@ -161,7 +161,7 @@ export function ask(port: number, line: string): Promise<string> {
     const chunks: Buffer[] = [];
     // QUIT makes the server close the connection after the reply, so no parser is needed to find its end.
     const socket = connect({ port, host: '127.0.0.1' }, () => socket.write(`${line}\r\nQUIT\r\n`));
-    socket.on('data', (chunk) => chunks.push(chunk));
+    socket.on('data', (chunk: Buffer) => chunks.push(chunk));
     socket.once('error', (error) => reject(new BenchError(`${line} failed: ${error.message}`)));
     socket.once('close', () => resolve(Buffer.concat(chunks).toString('latin1')));
   });

@@ -1,5 +1,5 @@
 /**
- * Writes the type declarations of the package. tsgo emits one file for each source file, and Rollup joins what the public names
+ * Writes the type declarations of the package. The compiler emits one file for each source file, and Rollup joins what the public names
  * need into a few files in dist/types. Internal members are left out, and with them the types that only they need.
  *
  * Those are .d.cts files, which both formats can import. So each entry point has two short files that only export from them.
@@ -21,7 +21,7 @@ const ENTRIES = readdirSync('src/public', { recursive: true })
 export async function buildDeclarations() {
   const emitted = mkdtempSync(join(tmpdir(), 'slotcache-types-'));
   try {
-    const args = ['node_modules/tsgo/bin/tsc', '-p', 'tsconfig.build.json', '--outDir', emitted];
+    const args = ['node_modules/typescript/bin/tsc', '-p', 'tsconfig.build.json', '--outDir', emitted];
     await promisify(execFile)(process.execPath, args).catch((error) => {
       throw new Error(error.stdout || error.message);
     });

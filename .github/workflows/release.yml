@@ -18,7 +18,7 @@ jobs:
     timeout-minutes: 60
     # The scripts need root on Debian 12, and the drills make namespaces and mounts.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v4

@@ -6,7 +6,6 @@
  * (measured, Node 20). So a function of an addon is used instead if there is one. It frees the pages, and leaves the empty
  * buffer to the garbage collector.
  */
-import { MessageChannel } from 'node:worker_threads';
 import { copyBytes } from './bytes';
 import { realTimers } from './world';
 
@@ -47,21 +46,13 @@ export function moveBytes(source: Uint8Array, start: number, end: number, target
 
 /** Frees a buffer at once. Its views must not be used afterwards: they are empty, or read zeros. */
 export function discard(memory: ArrayBuffer): void {
-  if (dropPages?.(new Uint8Array(memory)) !== true) detach(memory);
+  if (dropPages?.(new Uint8Array(memory)) !== true) memory.transfer(0);
 }
 
 /** The same in short steps, if that is possible. The first step runs at once. */
 export function discardGradually(memory: ArrayBuffer, end = STEP_BYTES): void {
   // Each step begins at 0, so that no page is left between two steps. Pages that are free cost almost nothing.
   if (end >= memory.byteLength) discard(memory);
-  else if (dropPages?.(new Uint8Array(memory, 0, end)) !== true) detach(memory);
+  else if (dropPages?.(new Uint8Array(memory, 0, end)) !== true) memory.transfer(0);
   else realTimers.after(BETWEEN_STEPS_MS, () => discardGradually(memory, end + STEP_BYTES));
-}
-
-function detach(memory: ArrayBuffer): void {
-  // The buffer moves into a message that can no longer be received.
-  const { port1, port2 } = new MessageChannel();
-  port1.postMessage(null, [memory]);
-  port1.close();
-  port2.close();
 }

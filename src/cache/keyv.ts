@@ -65,11 +65,11 @@ export function keyvStore(cache: AnyCache): KeyvStore {
     set: async (key, value, ttlMs) =>
       void (await cache.set(prefix() + key, value as never, ttlMs === undefined ? defaultTtlMs : Math.max(1, ttlMs))),
     delete: async (key) => cache.delete(prefix() + key),
-    hasMany: (keys) => Promise.all(keys.map(store.has)),
+    hasMany: (keys) => Promise.all(keys.map((key) => store.has(key))),
     setMany: (entries) =>
       Promise.all(entries.map(({ key, ttl, value }) => store.set(key, value, ttl).then(() => true))),
     async deleteMany(keys) {
-      const existed = await Promise.all(keys.map(store.delete));
+      const existed = await Promise.all(keys.map((key) => store.delete(key)));
       return isKeyv5 ? existed.every(Boolean) : existed;
     },
     clear: async () => void (await cache.clear(prefix())),

@@ -229,8 +229,8 @@ export class Loads {
   }
 
   /**
-   * The async stack shows who awaits this call. AsyncLocalStorage would tell that too, but before Node 24 it slows every promise
-   * of the application. If the stack is broken, the fetch waits until the load counts as hung.
+   * The async stack shows who awaits this call. AsyncLocalStorage would also include work that the loader starts and does
+   * not await. If the stack is broken, the fetch waits until the load counts as hung.
    */
   private refuseOwnLoader(key: string): void {
     const frame = this.frames.get(key);

@@ -105,7 +105,7 @@ export class Part<Value> implements CachePart<Value> {
     const askedMs = realClock.monotonicMs();
     const values = keys.map((key, i) => {
       const value = entries.nearValueOf(key, policy);
-      if (value !== undefined) return value;
+      if (value !== undefined) return Promise.resolve(value);
       const onWait = batch.expect(i);
       return entries.fetch({ key, load: (signal) => batch.load(i, signal), policy, askedMs, onWait }).finally(onWait);
     });

@@ -70,7 +70,7 @@ export class PrivateServer {
 /** A port of the kit would keep the process alive, so this one passes its connections on. */
 async function start() {
   const path = packagePath('dist/testing/index.cjs');
-  const { startServer } = createRequire(path)(path) as { startServer(options: object): Promise<Kit> };
+  const { startServer } = createRequire(path)(path) as { startServer: (options: object) => Promise<Kit> };
   const password = randomUUID();
   const settings = { port: 0, requirepass: password, 'maxmemory-policy': 'allkeys-s3fifo', followFakeTimers: true };
   const kit = await startServer(settings);
@@ -90,7 +90,7 @@ async function start() {
     const cancels = [kit.clock.after(delayMs, task), realTimers.after(delayMs + 100, ignore, true)];
     return () => cancels.forEach((cancel) => cancel());
   };
-  testBeds().set(port, { clock: { wallMs: kit.clock.wallMs, after }, resetListeners: new Set() });
+  testBeds().set(port, { clock: { wallMs: () => kit.clock.wallMs(), after }, resetListeners: new Set() });
   const stop = (): Promise<void> => {
     testBeds().delete(port);
     listener.close();

@@ -9,10 +9,8 @@
  * internals differ from what this code expects, 'data' events are used instead.
  */
 import * as net from 'node:net';
-import { getSystemErrorName } from 'node:util';
-import { asBuffer, copyBytes, widen } from '../base';
+import { asBuffer } from '../base';
 import type { Address, Connection, ConnectionHandler, Listener } from './connection';
-import { HandleWriter } from './handle-writer';
 import { lookupOf } from './name-cache';
 import {
   awaitOpening,
@@ -29,58 +27,32 @@ import { StreamWriter } from './stream-writer';
 
 /** Bun and Deno have internals with the names of Node's, which behave differently. */
 const HAS_NODE_INTERNALS = !('Bun' in globalThis || 'Deno' in globalThis);
-/** Up to this length, a copy costs less than a new view. */
-const SHORT_BYTES_MAX = 128;
 /** While bytes wait, writes up to this length are copied. Else each would keep a whole chunk of its writer. */
 const COPIED_BYTES_MAX = 4096;
-/** A buffer for each length, which all connections share until a socket has to keep it. */
-const shortBuffers = Array.from<Buffer | undefined>({ length: SHORT_BYTES_MAX + 1 });
 
 class TcpConnection extends SocketConnection {
-  /** Null as long as writes use `socket.write`. */
-  private handleWriter: HandleWriter | null = null;
   private stream: StreamWriter | null = null;
   /** Whether the last write had to wait. */
   private isBehind = false;
-  private readonly drained = (): void => this.handler.drained?.();
   /** The event 'drain' would come only after many bytes have waited. */
   private readonly written = (): void => {
-    if (this.isBehind && this.isWritable && this.socket.writableLength === 0) this.drained();
+    if (this.isBehind && this.isWritable && this.socket.writableLength === 0) this.handler.drained?.();
   };
 
   get unsentBytes(): number {
-    return this.handleWriter === null ? this.socket.writableLength : this.handleWriter.unsentBytes;
+    return this.socket.writableLength;
   }
 
   writeShort(buffer: Uint8Array, length: number): boolean {
-    if (this.isBehind && length <= COPIED_BYTES_MAX) {
-      this.write(Buffer.from(buffer.subarray(0, length)));
-      return true;
-    }
-    if (length > SHORT_BYTES_MAX || this.handleWriter === null) return false;
-    const bytes = (shortBuffers[length] ??= widen(Buffer.allocUnsafeSlow(length)));
-    copyBytes(buffer, 0, length, bytes, 0);
-    if (!this.write(bytes)) shortBuffers[length] = undefined;
+    if (!this.isBehind || length > COPIED_BYTES_MAX) return false;
+    this.write(Buffer.from(buffer.subarray(0, length)));
     return true;
   }
 
   write(bytes: Uint8Array, sent?: (bytes: Uint8Array) => void): boolean {
-    this.isBehind = !this.send(bytes, sent);
+    this.isBehind =
+      this.isWritable && !(this.stream ??= new StreamWriter(this.socket, this.written)).write(bytes, sent);
     return !this.isBehind;
-  }
-
-  private send(bytes: Uint8Array, sent?: (bytes: Uint8Array) => void): boolean {
-    const { socket } = this;
-    if (!this.isWritable) return true;
-    if (this.handleWriter === null && HAS_NODE_INTERNALS && socket.writableLength === 0)
-      this.handleWriter = HandleWriter.of(socket, this.drained);
-    if (this.handleWriter === null) return (this.stream ??= new StreamWriter(socket, this.written)).write(bytes, sent);
-    const waiting = this.handleWriter.write(bytes, sent);
-    if (waiting < 0) {
-      this.isWritable = false;
-      socket.destroy(new Error(`write failed: ${getSystemErrorName(waiting)}`));
-    }
-    return waiting <= 0;
   }
 }
 

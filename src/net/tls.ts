@@ -182,7 +182,7 @@ export function connectUnderTls(
 ): void {
   if (nativeNetwork()?.tlsConnector.connect(address, handler, opened, context) === true) return;
   // `onread` is in Node's documentation of tls.connect, but not in its types.
-  const options: ConnectionOptions & Pick<net.TcpSocketConnectOpts, 'onread'> = {
+  const options: ConnectionOptions & Pick<net.SocketConstructorOpts, 'onread'> = {
     ...toNodeAddress(address),
     lookup: lookupOf(address),
     ...peerCheckOf(context, address),

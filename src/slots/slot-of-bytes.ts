@@ -13,8 +13,6 @@ import { CLOSING_BRACE, hashedPartOf, OPENING_BRACE, SLOT_COUNT, type SlotId } f
 const SLOT_MASK = SLOT_COUNT - 1;
 const EACH_BYTE = 0x01010101;
 const LONG_KEY_BYTES = 512;
-/** Node 21 to 22.1 lack this function. */
-const fastCrc32: (bytes: Uint8Array) => number = (zlib as Partial<typeof zlib>).crc32 ?? crc32;
 
 /** The slot of the key in `buffer[start, end)`. Allocates nothing, unless the key is very long. */
 export function slotOfBytes(buffer: Uint8Array, start: number, end: number): SlotId {
@@ -43,7 +41,7 @@ export function slotOfBytes(buffer: Uint8Array, start: number, end: number): Slo
 
 /** Node searches and hashes with vector instructions. */
 function slotOfLong(buffer: Uint8Array, start: number, end: number): SlotId {
-  return (fastCrc32(hashedPartOf(asBuffer(buffer).subarray(start, end))) & SLOT_MASK) as SlotId;
+  return (zlib.crc32(hashedPartOf(asBuffer(buffer).subarray(start, end))) & SLOT_MASK) as SlotId;
 }
 
 /** Tests four bytes at once: a brace becomes zero, and only a zero byte gains its top bit when 1 is subtracted. */

@@ -1,7 +1,7 @@
 /**
  * Operations on bits in ranges of bytes, compared with a list of zeros and ones.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, countBits, countBitsBetween, findBitBetween, readBits, widen, writeBits } from '../../src/base';
 
@@ -37,8 +37,8 @@ function bitsOf(value: Bytes): number[] {
 const ones = (bits: readonly number[]): number => bits.filter((bit) => bit === 1).length;
 
 describe('bits', () => {
-  test('are counted', () => {
-    fc.assert(
+  test('are counted', async () => {
+    await fc.assert(
       fc.property(ranges, ({ value, from, to }) => {
         const bits = bitsOf(value);
         expect(countBits(value.buffer, value.start, value.end)).toBe(ones(bits));
@@ -47,8 +47,8 @@ describe('bits', () => {
     );
   });
 
-  test('are found', () => {
-    fc.assert(
+  test('are found', async () => {
+    await fc.assert(
       fc.property(ranges, fc.constantFrom(0, 1), ({ value, from, to }, bit) => {
         const at = bitsOf(value)
           .slice(from, to + 1)
@@ -70,8 +70,8 @@ describe('bits', () => {
     }
   });
 
-  test('are read as integers, with zeros beyond the end', () => {
-    fc.assert(
+  test('are read as integers, with zeros beyond the end', async () => {
+    await fc.assert(
       fc.property(
         values,
         fc.double({ min: 0, max: 1.1, noNaN: true }),
@@ -85,8 +85,8 @@ describe('bits', () => {
     );
   });
 
-  test('are written without changing others', () => {
-    fc.assert(
+  test('are written without changing others', async () => {
+    await fc.assert(
       fc.property(ranges, fc.integer(), ({ value, from, to }, number) => {
         const count = Math.min(32, to - from + 1);
         const expected = bitsOf(value);

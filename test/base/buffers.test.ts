@@ -1,21 +1,21 @@
 /** The pool of buffers and its slabs. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { BufferPool, discardBy } from '../../src/base';
 import { BLOCK_BYTES, Slab } from '../../src/base/slab';
 import { currentTransport, useTransport } from '../../src/net';
 
-test('a slab gives each block to one buffer, and is free as a whole after all are released', () => {
+test('a slab gives each block to one buffer, and is free as a whole after all are released', async () => {
   const lengths = fc.array(fc.oneof(fc.integer({ min: 1, max: 64 }), fc.constant(0)), { maxLength: 100 });
-  fc.assert(
-    fc.property(lengths, fc.infiniteStream(fc.nat()), (steps, choices) => {
+  await fc.assert(
+    fc.property(lengths, fc.iterator(fc.nat()), (steps, choices) => {
       const slab = new Slab(64);
       const owners = new Uint8Array(64);
       const taken: { first: number; blocks: number }[] = [];
       const release = (): void => {
-        const [{ first, blocks }] = taken.splice(choices.next().value % taken.length, 1);
+        const [{ first, blocks }] = taken.splice(choices.next().value! % taken.length, 1);
         owners.fill(0, first, first + blocks);
-        slab.release(first + (choices.next().value % blocks));
+        slab.release(first + (choices.next().value! % blocks));
       };
       for (const blocks of steps) {
         if (blocks === 0) {

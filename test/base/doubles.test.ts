@@ -1,7 +1,7 @@
 /**
  * Parsing doubles: what C's strtod accepts, and what Redis accepts of that.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, parseDouble, readDouble } from '../../src/base';
 
@@ -74,9 +74,9 @@ describe('text of a double', () => {
     expect([read(text), parse(text)]).toEqual([value, NaN]);
   });
 
-  test('of any length is parsed like Number does', () => {
+  test('of any length is parsed like Number does', async () => {
     const digits = fc.stringMatching(/^[0-9]{1,20}$/);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom('', '-'), digits, fc.option(digits), (sign, whole, fraction) => {
         const text = `${sign}${whole}${fraction === null ? '' : `.${fraction}`}`;
         expect(parse(text)).toBe(Number(text));
@@ -84,8 +84,8 @@ describe('text of a double', () => {
     );
   });
 
-  test('of every double parses to that double', () => {
-    fc.assert(
+  test('of every double parses to that double', async () => {
+    await fc.assert(
       fc.property(fc.double({ noNaN: true }), (value) => {
         expect(read(String(value))).toBe(value + 0);
       }),

@@ -1,7 +1,7 @@
 /**
  * Globs: a table of special cases with the results of Redis 7.0.15 (through KEYS), and a simple matcher as the model.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { globMatch, isGlob } from '../../src/base';
 
@@ -43,10 +43,10 @@ describe('globMatch', () => {
     expect(matches('\\A', 'a', true)).toBe(true);
   });
 
-  it('agrees with a naive matcher', () => {
+  it('agrees with a naive matcher', async () => {
     const alphabet = fc.constantFrom('a', 'b', 'A', '*', '?', '[', ']', '^', '-', '\\');
     const word = fc.array(alphabet, { maxLength: 9 }).map((letters) => letters.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(word, word, (pattern, text) => {
         expect(matches(pattern, text)).toBe(text === '' ? pattern === '' : naive(elements(pattern), text));
       }),

@@ -2,7 +2,7 @@
  * Long doubles: compared with a real Redis, which uses the hardware's; and examples that show why they
  * are needed, for machines without redis-server.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { addLongDoubles, Bytes, formatLongDouble, isFiniteLongDouble, parseLongDouble } from '../../src/base';
 import { OracleStage } from '../compatibility/oracle/oracle-stage';
@@ -119,7 +119,7 @@ describe('against the long doubles of redis-server', () => {
   test.skipIf(stage.skipped !== null)('parses, adds and prints like redis-server', async () => {
     const pairs = fc.array(fc.tuple(number, number), { minLength: 50, maxLength: 100 });
     await fc.assert(
-      fc.asyncProperty(pairs, async (sample) => {
+      fc.property(pairs, async (sample) => {
         const replies = await Promise.all(
           sample.map(async ([a, b]) => {
             const [, reply] = await Promise.all([

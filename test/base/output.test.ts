@@ -2,7 +2,7 @@
  * Appending outputs to others: short ones are copied, the chunks of long ones are taken over. Flushing
  * outputs in parts, to a sink that keeps some of the memory.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Output, type ByteSink } from '../../src/base';
 
@@ -15,8 +15,8 @@ function fill(output: Output, lengths: readonly number[], byte: number): Buffer 
   return Buffer.concat(written);
 }
 
-test('append moves the content of another output, which can then be reused', () => {
-  fc.assert(
+test('append moves the content of another output, which can then be reused', async () => {
+  await fc.assert(
     fc.property(fc.array(write), fc.array(write), fc.array(write), fc.array(write), (a, b, c, d) => {
       const output = new Output();
       const other = new Output();
@@ -32,8 +32,8 @@ test('append moves the content of another output, which can then be reused', () 
   );
 });
 
-test('truncate keeps the first bytes, and the output can be continued', () => {
-  fc.assert(
+test('truncate keeps the first bytes, and the output can be continued', async () => {
+  await fc.assert(
     fc.property(fc.array(write), fc.array(write), fc.array(write), (kept, dropped, later) => {
       const output = new Output();
       const first = fill(output, kept, 1);
@@ -65,8 +65,8 @@ const step = fc.oneof(
   fc.record({ flush: fc.constant(true), keeps: fc.boolean() }),
 );
 
-test('all bytes are flushed in order, in any parts, and memory that a sink keeps is not reused', () => {
-  fc.assert(
+test('all bytes are flushed in order, in any parts, and memory that a sink keeps is not reused', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       const output = new Output();
       const sink = new KeepingSink();

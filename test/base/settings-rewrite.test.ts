@@ -3,7 +3,7 @@
  */
 import { chownSync, lstatSync, readdirSync, readFileSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import {
   integer,
@@ -89,10 +89,10 @@ describe('rewriteSettingsText', () => {
     expect(rewriteSettingsText(settings, rewritten).match(/# Generated/g)).toHaveLength(1);
   });
 
-  it('reads back as the same values', () => {
+  it('reads back as the same values', async () => {
     const letters = ['a', ' ', '\n', '\r', '\t', '\x01', '"', "'", '\\', '#', 'ü', '😀'];
     const word = fc.array(fc.constantFrom(...letters), { maxLength: 12 }).map((parts) => parts.join(''));
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.record({
           timeout: fc.nat(),

@@ -1,7 +1,7 @@
 /**
  * Settings: kinds, origins, CONFIG SET and GET. Error texts are those of Redis 7.0.15.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   CacheError,
@@ -210,8 +210,8 @@ describe('values from a program', () => {
 });
 
 describe('memory units', () => {
-  it('parse their own output', () => {
-    fc.assert(
+  it('parse their own output', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }),
         fc.constantFrom(1, 2 ** 10, 2 ** 20),

@@ -1,7 +1,7 @@
 /**
  * Short ranges are copied and compared as doubles. So the bytes here often spell NaNs and the two zeros.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { copyShort, sameShort } from '../../src/base';
 
@@ -20,8 +20,8 @@ function viewOf(bytes: Buffer): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
 
-test('a copy has all bits of its source and changes nothing around it', () => {
-  fc.assert(
+test('a copy has all bits of its source and changes nothing around it', async () => {
+  await fc.assert(
     fc.property(ranges, (bytes) => {
       const target = framed(Buffer.alloc(bytes.length, 9), 2);
       copyShort(viewOf(framed(bytes, 1)), MARGIN, viewOf(target), MARGIN, bytes.length);
@@ -31,10 +31,10 @@ test('a copy has all bits of its source and changes nothing around it', () => {
   );
 });
 
-test('ranges are the same unless one bit differs', () => {
+test('ranges are the same unless one bit differs', async () => {
   const same = (a: Buffer, b: Buffer) =>
     sameShort(viewOf(framed(a, 1)), MARGIN, viewOf(framed(b, 2)), MARGIN, a.length);
-  fc.assert(
+  await fc.assert(
     fc.property(ranges, (bytes) => {
       expect(same(bytes, bytes)).toBe(true);
       for (let i = 0; i < bytes.length; i++) {

@@ -1,7 +1,7 @@
 /**
  * Code that reads a widened buffer by words has the same results as for a plain one, also at the end of the buffer.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { copyBytes, Random, widen } from '../../src/base';
 import { CommandParser, defaultProtocolLimits, encodeCommand, makeBatch } from '../../src/resp';
@@ -16,7 +16,7 @@ function between(before: Uint8Array, bytes: Uint8Array, after: Uint8Array): [Uin
   return [widen(Buffer.concat([before, bytes, after])), before.length, before.length + bytes.length];
 }
 
-test('the slot and the hash of a key', () => {
+test('the slot and the hash of a key', async () => {
   const hash = new KeyHash(new Random(1));
   // Braces, and the bytes that differ from them by one or in the top bit.
   const byte = fc.oneof(fc.constantFrom(0x7b, 0x7d, 0x7a, 0x7c, 0xfb, 0), fc.nat(255));
@@ -25,10 +25,10 @@ test('the slot and the hash of a key', () => {
     expect(slotOfBytes(...between(before, bytes, after))).toBe(slotOf(bytes));
     expect(hash.of(...between(before, bytes, after))).toBe(hash.of(bytes, 0, bytes.length));
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });
 
-test('a batch of commands with one damaged byte', () => {
+test('a batch of commands with one damaged byte', async () => {
   const pipeline = fc.array(fc.array(fc.string({ maxLength: 120, size: 'medium' }), { minLength: 1 }), {
     minLength: 1,
   });
@@ -42,15 +42,15 @@ test('a batch of commands with one damaged byte', () => {
     bytes[at % bytes.length] = byte;
     expect(parse(widen(Buffer.from(bytes)))).toEqual(parse(bytes));
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
-test('a copy towards the start of the same buffer', () => {
+test('a copy towards the start of the same buffer', async () => {
   const property = fc.property(fc.nat(20), fc.nat(20), fc.nat(300), (at, distance, length) => {
     const bytes = widen(Uint8Array.from({ length: 340 }, (_, i) => i));
     const expected = bytes.slice().copyWithin(at, at + distance, at + distance + length);
     expect(copyBytes(bytes, at + distance, at + distance + length, bytes, at)).toBe(at + length);
     expect(Buffer.compare(bytes, expected)).toBe(0);
   });
-  fc.assert(property, RUNS);
+  await fc.assert(property, RUNS);
 });

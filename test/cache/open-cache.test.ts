@@ -1,7 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { pipeline } from 'node:stream';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import { openCache, type SharedCacheOptions } from 'slotcache/cache';
 import { startCluster, startServer } from 'slotcache/testing';
@@ -123,7 +123,7 @@ for (const [title, start] of Object.entries(SERVERS))
         await a.set('k', 'old');
         await sleep(40);
         await until(async () => (await a.fetch('k', load)) === 'old' && ends.length === 1);
-        await end();
+        end();
         await expect.poll(() => listed(b.keys())).toEqual([]);
       }
       expect(await b.fetch('k', () => 'fresh')).toBe('fresh');
@@ -266,13 +266,13 @@ for (const [title, start] of Object.entries(SERVERS))
       const [a, b] = await two(url);
       const calls: number[][] = [];
       const load = (ids: number[]) => sleep(50, new Map(ids.map((id) => [id, id === 3 ? undefined : -id])));
-      const noted = (ids: number[]) => load(calls[calls.push(ids.sort()) - 1]);
+      const noted = (ids: number[]) => load(calls[calls.push(ids.sort((x, y) => x - y)) - 1]);
       await a.setMany(new Map([1, 2].map((id) => [id, id])), { tags: ['t'] });
       expect(await b.fetchMany([4, 1, 3, 2, 4], noted)).toEqual([-4, 1, undefined, 2, -4]);
       expect(calls.splice(0)).toEqual([[3, 4]]);
       const crossed = [a.fetchMany([5, 6, 7], noted), b.fetchMany([8, 7, 6], noted)];
       expect((await Promise.all(crossed)).flat()).toEqual([-5, -6, -7, -8, -7, -6]);
-      expect(calls.flat().sort()).toEqual([5, 6, 7, 8]);
+      expect(calls.flat().sort((x, y) => x - y)).toEqual([5, 6, 7, 8]);
       await expect(a.fetchMany([9, 10], () => [1])).rejects.toThrow('array of 2 values');
       await expect(
         a.setMany([
@@ -309,7 +309,7 @@ test('no eviction and no wrong clock brings an invalidated value back', async ()
     size: 'medium',
   });
   onTestFinished(() => void vi.useRealTimers());
-  const check = fc.asyncProperty(steps, async (all) => {
+  const check = fc.property(steps, async (all) => {
     const valid = new Set<number>();
     await cache.clear();
     expect(server.command('KEYS', '*}')).toEqual([]);

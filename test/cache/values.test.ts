@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Near } from '../../src/cache/near';
 import { encode, Stored } from '../../src/cache/values';
@@ -25,7 +25,7 @@ function expectSame(value: unknown): void {
   }
 }
 
-test('any data come back as they went in, whatever earlier readers did with their copies', () => {
+test('any data come back as they went in, whatever earlier readers did with their copies', async () => {
   const rich = {
     withBigInt: true,
     withDate: true,
@@ -34,7 +34,7 @@ test('any data come back as they went in, whatever earlier readers did with thei
     withTypedArray: true,
     withSparseArray: true,
   };
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(
         fc.jsonValue(),

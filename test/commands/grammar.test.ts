@@ -3,7 +3,7 @@
  * written as usage lines, parsed again and compared; the minimum and maximum width must fit the number of arguments
  * of every example.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { arityOf, parseUsage, widthMax, widthMin, type Argument } from '../../src/commands/grammar';
 import { families } from '../../src/commands/catalogue';
@@ -115,16 +115,16 @@ function sums(a: Tree, b: Tree): number[] {
 }
 
 describe('any usage line', () => {
-  it('is parsed to the tree from which it was written', () => {
-    fc.assert(
+  it('is parsed to the tree from which it was written', async () => {
+    await fc.assert(
       fc.property(line, ({ usage, sketch: expected }) => {
         expect(sketches(usage)).toBe(expected);
       }),
     );
   });
 
-  it('has a minimum width that is exact, and a maximum width that is not exceeded', () => {
-    fc.assert(
+  it('has a minimum width that is exact, and a maximum width that is not exceeded', async () => {
+    await fc.assert(
       fc.property(line, ({ usage, sentences }) => {
         const items = parseUsage(usage);
         const min = items.reduce((sum, item) => sum + widthMin(item), 0);
@@ -136,8 +136,8 @@ describe('any usage line', () => {
     );
   });
 
-  it('random text is either parsed or rejected with an error about the usage', () => {
-    fc.assert(
+  it('random text is either parsed or rejected with an error about the usage', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: fc.constantFrom(...'ab[]<>()|. XY'.split('')) }), (text) => {
         try {
           parseUsage(text);

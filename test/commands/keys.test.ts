@@ -1,7 +1,7 @@
 /**
  * Tests the key specs that are derived from usage lines, and the keys that they find in arguments.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FLAG_MOVABLEKEYS } from '../../src/commands/flags';
 import {
@@ -162,8 +162,8 @@ describe('findKeys', () => {
     expect(keysOf(spec('LCS'), 'LCS', 'a')).toBeNull();
   });
 
-  it('finds any number of keys', () => {
-    fc.assert(
+  it('finds any number of keys', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.stringMatching(/^[a-z]{0,5}$/), { minLength: 1, maxLength: 300 }), (names) => {
         expect(keysOf(spec('DEL'), 'DEL', ...names)).toEqual(names);
         expect(keysOf(spec('MSET'), 'MSET', ...names.flatMap((name) => [name, 'v']))).toEqual(names);

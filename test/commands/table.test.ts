@@ -2,7 +2,7 @@
  * Tests how the table finds commands by bytes and by name, and what always holds for the table and the
  * declarations.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { widen } from '../../src/base';
 import { ARGC_UNLIMITED, compile } from '../../src/commands/table';
@@ -37,16 +37,16 @@ const randomWord = fc.oneof(
 const roots = commands.roots.map((spec) => spec.name);
 
 describe('lookup', () => {
-  it('finds every command in any case', () => {
-    fc.assert(
+  it('finds every command in any case', async () => {
+    await fc.assert(
       fc.property(fc.constantFrom(...roots), fc.nat(), (name, bits) => {
         expect(find(recase(name, bits))?.name).toBe(name);
       }),
     );
   });
 
-  it('finds no command for other words', () => {
-    fc.assert(
+  it('finds no command for other words', async () => {
+    await fc.assert(
       fc.property(randomWord, (text) => {
         expect(find(text)?.name).toBe(roots.find((name) => name === text.toUpperCase()));
       }),

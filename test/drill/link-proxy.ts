@@ -105,7 +105,7 @@ export class LinkProxy {
     replica.setNoDelay(true);
     master.setNoDelay(true);
     this.later(() => replica.on('data', (bytes) => this.later(() => master.write(bytes))), 2);
-    master.on('data', (bytes) => this.later(() => this.handOn(bytes, replica)));
+    master.on('data', (bytes: Buffer) => this.later(() => this.handOn(bytes, replica)));
     master.on('data', ({ length }) => this.pace(master, length));
     for (const [from, to] of [
       [replica, master],

@@ -1,7 +1,7 @@
 /**
  * Tests the leader's table of leases, the choice of a master, and when an automatic failover may begin.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { setFailpoint } from '../../src/base/failpoints';
 import {
@@ -49,9 +49,9 @@ describe('LeaseTable', () => {
     expect(table.known).toEqual([]);
   });
 
-  test('a holder whose clock is slow by less than a twentieth always stops first', () => {
+  test('a holder whose clock is slow by less than a twentieth always stops first', async () => {
     const lateness = fc.double({ min: 0, max: 5000, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(lateness, lateness, fc.double({ min: 0.955, max: 1.05, noNaN: true }), (wayMs, waitMs, rate) => {
         const table = new LeaseTable();
         const sentMs = 1000;

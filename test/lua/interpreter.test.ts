@@ -1,7 +1,7 @@
 /**
  * The first call of a chunk without loops is interpreted, and the second is compiled. Nobody can tell them apart.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { describe, LuaState, type LuaFunction } from '../../src/lua';
 import * as statements from '../../src/lua/compiler/statements';
@@ -49,7 +49,7 @@ const filled = (forms: string[], part: fc.Arbitrary<string>) =>
 const expression = (depth: number): fc.Arbitrary<string> =>
   depth === 0 ? fc.constantFrom(...ATOMS) : fc.oneof(expression(0), filled(EXPRESSIONS, expression(depth - 1)));
 
-test('results, effects, errors and their lines are the same, also across pauses', () => {
+test('results, effects, errors and their lines are the same, also across pauses', async () => {
   const state = new LuaState();
   const reset = state.compile(GLOBALS, '=globals');
   const compiler = vi.spyOn(statements, 'compileFunction');
@@ -66,7 +66,7 @@ test('results, effects, errors and their lines are the same, also across pauses'
     return [state.globals.get('trace'), error && describe(error.value), error?.site.line];
   };
   let number = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(filled(STATEMENTS, expression(2)), { minLength: 1, maxLength: 3 }), (lines) => {
       compiler.mockClear();
       const source = ['local a, b, c = m, 1', ...lines, 'return slow(a, b, c, g, t)'].join(';\n');

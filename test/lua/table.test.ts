@@ -1,15 +1,15 @@
 /**
  * Table against a Map.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Cursor, Table, type LuaValue } from '../../src/lua';
 
 const key = fc.oneof(fc.integer({ min: -1, max: 30 }), fc.nat(30).map(String), fc.constantFrom(0.5, true, false));
 const changes = fc.array(fc.tuple(key, fc.constantFrom(1, false, undefined)), { maxLength: 300, size: 'max' });
 
-test('it has the keys of a Map, its length is a border, and `next` finds each key while keys are removed', () => {
-  fc.assert(
+test('it has the keys of a Map, its length is a border, and `next` finds each key while keys are removed', async () => {
+  await fc.assert(
     fc.property(changes, (all) => {
       const table = new Table();
       const model = new Map<LuaValue, LuaValue>();

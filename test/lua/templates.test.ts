@@ -1,7 +1,7 @@
 /**
  * A chunk that shares the code of another one behaves as if it had its own.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { describe, firstOf, LuaState, type LuaError } from '../../src/lua';
 import * as parser from '../../src/lua/syntax/parser';
@@ -50,10 +50,10 @@ const LITERALS = [
   ['[[a]]', '[=[\n\nb]=]', `'${'x'.repeat(300)}'`, `--'\n'a'`, '--[[\r\n\n]]1', 'nil', '\x001 0\0'],
 ].flat();
 
-test('results, errors and their lines do not depend on the chunks that came before', () => {
+test('results, errors and their lines do not depend on the chunks that came before', async () => {
   const literal = fc.constantFrom(...LITERALS);
   const shared = new LuaState();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...FORMS), literal, literal, (form, first, second) => {
       const source = form.replace('@', first).replace('@', second);
       expect(outcomeOf(source, shared)).toBe(outcomeOf(source));

@@ -117,7 +117,7 @@ class Scene {
 /** Everything up to the end of the stream. */
 async function readAll(peer: net.Socket): Promise<Buffer> {
   const chunks: Buffer[] = [];
-  await once(peer.on('data', (chunk) => chunks.push(chunk)).resume(), 'end');
+  await once(peer.on('data', (chunk: Buffer) => chunks.push(chunk)).resume(), 'end');
   return Buffer.concat(chunks);
 }
 

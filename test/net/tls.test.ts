@@ -8,7 +8,7 @@ import net from 'node:net';
 import { join } from 'node:path';
 import tls from 'node:tls';
 import { promisify } from 'node:util';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Redis } from 'ioredis';
 import { createClient } from 'redis';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } from 'vitest';
@@ -472,7 +472,7 @@ describe.skipIf(!hasOpenssl).for(transports)('TLS over the transport %s', (trans
     const relay = net.createServer((client) => {
       const server = net.connect(port, '127.0.0.1').on('error', () => undefined);
       server.pipe(client.on('error', () => undefined));
-      client.on('data', (chunk) => {
+      client.on('data', (chunk: Buffer) => {
         if (isTampering) chunk[10] ^= 1;
         server.write(chunk);
       });
@@ -512,7 +512,7 @@ describe.skipIf(!hasOpenssl).for(transports)('TLS over the transport %s', (trans
       more: fc.uint8Array({ maxLength: 300 }),
     });
     await fc.assert(
-      fc.asyncProperty(damage, async ({ length, at, byte, more }) => {
+      fc.property(damage, async ({ length, at, byte, more }) => {
         const bytes = Buffer.concat([greeting.subarray(0, length), more]);
         if (at < bytes.length) bytes[at] = byte;
         const socket = net.connect(port, '127.0.0.1');

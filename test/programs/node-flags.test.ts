@@ -16,9 +16,8 @@ test.each([
 });
 
 test.each([
-  ['20.19.0', true],
   ['26.1.0', true],
-  ['25.0.0', false],
+  ['27.0.0', false],
   ['28.0.0', false],
 ])('on Node %s, flags of V8 are set: %s', (node, isTried) => {
   const versions = vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, node });

@@ -1,5 +1,5 @@
 /** Dissertation §3.10 (leadership transfer), §9.6 (pre-vote), and messages that no correct node sends. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { type Message } from '../../src/raft';
 import { ELECTION_TIMEOUT_MS, HEARTBEAT_MS, Network } from './network';
@@ -139,7 +139,7 @@ describe('messages that no correct node sends change nothing that is committed, 
     membership: fc.constant({ voters: [1, 2], votersOutgoing: [], learners: [], learnersNext: [], autoLeave: false }),
   });
 
-  test.each([1, 2])('when node %i leads', (leader) => {
+  test.each([1, 2])('when node %i leads', async (leader) => {
     const run = (messages: readonly unknown[]): void => {
       const network = new Network([1, 2, 3]);
       network.elect(leader);
@@ -155,6 +155,6 @@ describe('messages that no correct node sends change nothing that is committed, 
       expect(network.core(1).term).toBeGreaterThanOrEqual(term);
       expect(network.core(1).lastIndex).toBeGreaterThanOrEqual(commit);
     };
-    fc.assert(fc.property(fc.array(noise, { maxLength: 12 }), run), { numRuns: 300 });
+    await fc.assert(fc.property(fc.array(noise, { maxLength: 12 }), run), { numRuns: 300 });
   });
 });

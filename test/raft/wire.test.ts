@@ -1,5 +1,5 @@
 /** The encoding of messages, snapshots and memberships; and any other bytes are refused. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CacheError } from '../../src/base';
 import type { Entry, Membership, Message, Snapshot } from '../../src/raft/types';
@@ -88,8 +88,8 @@ function outcomeOf(bytes: Uint8Array): Message | 'refused' {
 }
 
 describe('messages', () => {
-  test('are equal after encoding and decoding', () => {
-    fc.assert(
+  test('are equal after encoding and decoding', async () => {
+    await fc.assert(
       fc.property(message, (given) => {
         expect(decodeMessage(encodeMessage(given))).toEqual(given);
       }),
@@ -97,8 +97,8 @@ describe('messages', () => {
     );
   });
 
-  test('that are cut short, or have something after them, are refused', () => {
-    fc.assert(
+  test('that are cut short, or have something after them, are refused', async () => {
+    await fc.assert(
       fc.property(message, (given) => {
         const bytes = encodeMessage(given);
         for (let length = 0; length < bytes.length; length++)
@@ -109,9 +109,9 @@ describe('messages', () => {
     );
   });
 
-  test('with changed bytes are refused, or encode to the same bytes again', () => {
+  test('with changed bytes are refused, or encode to the same bytes again', async () => {
     const change = fc.tuple(fc.nat(), fc.nat({ max: 255 }));
-    fc.assert(
+    await fc.assert(
       fc.property(message, fc.array(change, { minLength: 1, maxLength: 3 }), (given, changes) => {
         const bytes = Buffer.from(encodeMessage(given));
         for (const [at, value] of changes) bytes[at % bytes.length] = value;
@@ -122,8 +122,8 @@ describe('messages', () => {
     );
   });
 
-  test('of random bytes are refused, or encode to the same bytes again', () => {
-    fc.assert(
+  test('of random bytes are refused, or encode to the same bytes again', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 80 }), (bytes) => {
         const outcome = outcomeOf(bytes);
         if (outcome !== 'refused') expect(Buffer.from(encodeMessage(outcome)).equals(bytes)).toBe(true);
@@ -176,7 +176,7 @@ describe('messages', () => {
   });
 });
 
-test('snapshots and memberships are equal after encoding and decoding', () => {
+test('snapshots and memberships are equal after encoding and decoding', async () => {
   const snapshot = fc.record({ index: integer, term: integer, membership, data });
   const same =
     <T>(bytes: (given: T) => Uint8Array, back: (bytes: Uint8Array) => T) =>
@@ -189,8 +189,8 @@ test('snapshots and memberships are equal after encoding and decoding', () => {
     return writer.finish();
   };
   const decodeSnapshot = (bytes: Uint8Array): Snapshot => readSnapshot(new WireReader(bytes));
-  fc.assert(fc.property(snapshot, same(encodeSnapshot, decodeSnapshot)));
-  fc.assert(fc.property(membership, same(encodeMembership, decodeMembership)));
+  await fc.assert(fc.property(snapshot, same(encodeSnapshot, decodeSnapshot)));
+  await fc.assert(fc.property(membership, same(encodeMembership, decodeMembership)));
 });
 
 test('an entry has ENTRY_OVERHEAD_BYTES besides its data', () => {

@@ -2,7 +2,7 @@
  * Batches must agree with reading one command after the other: they return the same commands, simple
  * or not, wherever the stream is split.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import {
   BatchedCommand,
@@ -57,8 +57,8 @@ function cut(message: Buffer, places: readonly number[]): Buffer[] {
   return [0, ...sorted].map((from, i) => message.subarray(from, sorted[i] ?? message.length));
 }
 
-test('batches and single reads return the same commands, wherever the stream is split', () => {
-  fc.assert(
+test('batches and single reads return the same commands, wherever the stream is split', async () => {
+  await fc.assert(
     fc.property(
       fc.array(command, { maxLength: 30 }),
       fc.array(fc.nat(), { maxLength: 6 }),
@@ -73,14 +73,14 @@ test('batches and single reads return the same commands, wherever the stream is 
   );
 });
 
-test('any bytes produce the same commands with and without batches', () => {
+test('any bytes produce the same commands with and without batches', async () => {
   const bytes = fc.array(
     fc.oneof(
       fc.uint8Array({ maxLength: 20 }),
       command.map((words) => encodeCommand(words)),
     ),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(bytes, fc.array(fc.nat(), { maxLength: 3 }), (parts, places) => {
       const chunks = cut(Buffer.concat(parts), places);
       expect(read(chunks, 16)).toEqual(read(chunks, 0));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   COMMAND,
@@ -44,8 +44,8 @@ const cuts = fc.array(fc.nat(), { maxLength: 30 });
 const latin1 = (args: readonly Buffer[]): string[] => args.map((arg) => arg.toString('latin1'));
 
 describe('CommandParser', () => {
-  it('returns the same commands wherever the stream is split', () => {
-    fc.assert(
+  it('returns the same commands wherever the stream is split', async () => {
+    await fc.assert(
       fc.property(fc.array(command, { maxLength: 20 }), cuts, (commands, places) => {
         const stream = Buffer.concat(commands.map((args) => encodeCommand(args)));
         const found = parseCommands(stream, places);
@@ -66,7 +66,7 @@ describe('CommandParser', () => {
     for (const place of everyPlace(stream)) expect(parseCommands(stream, [place])).toEqual(expected);
   });
 
-  it('handles hostile bytes the same wherever they are split, without throwing or using much memory', () => {
+  it('handles hostile bytes the same wherever they are split, without throwing or using much memory', async () => {
     const hostile = fc.oneof(
       fc.uint8Array({ maxLength: 300 }),
       fc.array(fc.constantFrom(...FRAGMENTS), { maxLength: 60 }).map((parts) => Buffer.from(parts.join(''))),
@@ -77,7 +77,7 @@ describe('CommandParser', () => {
       }),
     );
     const limits = limitsWith({ bulkBytesMax: 200, argumentsMax: 20, inlineBytesMax: 50, queryBytesMax: 2000 });
-    fc.assert(
+    await fc.assert(
       fc.property(hostile, cuts, (stream, places) => {
         const whole = parseCommands(stream, [], new CommandParser(limits));
         const parser = new CommandParser(limits);
@@ -105,9 +105,9 @@ describe('CommandParser', () => {
     ]);
   });
 
-  it('reads inline commands of any lengths in any order, also on two connections in turn', () => {
+  it('reads inline commands of any lengths in any order, also on two connections in turn', async () => {
     const word = fc.oneof(bytes, longBytes).map((each) => Buffer.from(each.toString('hex')));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(fc.array(word, { minLength: 1, maxLength: 5 })), (lines) => {
         const streams = [lines, [...lines].reverse()];
         const parsers = streams.map((stream) => {
@@ -127,33 +127,28 @@ describe('CommandParser', () => {
     );
   });
 
-  it('retain keeps the bytes that a paused caller has not read', () => {
-    fc.assert(
-      fc.property(
-        fc.array(command, { maxLength: 12 }),
-        cuts,
-        fc.infiniteStream(fc.nat(3)),
-        (commands, places, reads) => {
-          const stream = Buffer.concat(commands.map((args) => encodeCommand(args)));
-          const ends = [...places.map((place) => place % (stream.length + 1)), stream.length].sort((a, b) => a - b);
-          const parser = new CommandParser(defaultProtocolLimits());
-          const found: string[][] = [];
-          let at = 0;
-          for (const end of ends) {
-            const chunk = Buffer.from(stream.subarray(at, end));
-            parser.feed(chunk, 0, chunk.length);
-            for (let left = reads.next().value; left > 0 && parser.next() === COMMAND; left--) {
-              found.push(argumentsOf(parser));
-            }
-            parser.retain();
-            chunk.fill(0);
-            at = end;
+  it('retain keeps the bytes that a paused caller has not read', async () => {
+    await fc.assert(
+      fc.property(fc.array(command, { maxLength: 12 }), cuts, fc.iterator(fc.nat(3)), (commands, places, reads) => {
+        const stream = Buffer.concat(commands.map((args) => encodeCommand(args)));
+        const ends = [...places.map((place) => place % (stream.length + 1)), stream.length].sort((a, b) => a - b);
+        const parser = new CommandParser(defaultProtocolLimits());
+        const found: string[][] = [];
+        let at = 0;
+        for (const end of ends) {
+          const chunk = Buffer.from(stream.subarray(at, end));
+          parser.feed(chunk, 0, chunk.length);
+          for (let left = reads.next().value!; left > 0 && parser.next() === COMMAND; left--) {
+            found.push(argumentsOf(parser));
           }
-          while (parser.next() === COMMAND) found.push(argumentsOf(parser));
-          expect(found).toEqual(commands.map(latin1));
-          expect(parser.bufferedBytes).toBe(0);
-        },
-      ),
+          parser.retain();
+          chunk.fill(0);
+          at = end;
+        }
+        while (parser.next() === COMMAND) found.push(argumentsOf(parser));
+        expect(found).toEqual(commands.map(latin1));
+        expect(parser.bufferedBytes).toBe(0);
+      }),
     );
   });
 

@@ -1,8 +1,8 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { decodeReply, encodeReply, ReplyError, type Reply } from '../../src/public/resp';
 
-test('RESP3 gives each value back', () => {
+test('RESP3 gives each value back', async () => {
   const { reply } = fc.letrec<{ reply: Reply }>((tie) => ({
     reply: fc.oneof(
       { maxDepth: 3 },
@@ -12,7 +12,7 @@ test('RESP3 gives each value back', () => {
       fc.array(fc.tuple(fc.string(), tie('reply'))).map((entries) => new Map(entries)),
     ),
   }));
-  fc.assert(
+  await fc.assert(
     fc.property(reply, (value) => {
       expect(decodeReply(encodeReply(value, 3))).toEqual(value);
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { encodeCommand, findFirstArgument } from '../../src/resp';
@@ -21,9 +21,9 @@ test('finds the key of a simple command, as soon as it is complete', () => {
   expect(guess(Buffer.from('GET key\r\n'))).toBeNull();
 });
 
-test('stays within the range, whatever its bytes are', () => {
+test('stays within the range, whatever its bytes are', async () => {
   const part = fc.constantFrom('*2\r\n', '$0\r\n', '$3\r\n', '$99\r\n', 'GET', '\r\n', '9', '\r');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(part), (parts) => void guess(Buffer.from(parts.join('')))),
     { numRuns: 3000 },
   );

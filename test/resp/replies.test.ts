@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Bytes, CacheError, Output } from '../../src/base';
 import {
@@ -142,8 +142,8 @@ function parseReplies(stream: Uint8Array, cuts: readonly number[], parser = new 
 const cuts = fc.array(fc.nat(), { maxLength: 20 });
 
 describe('replies, written, parsed and decoded', () => {
-  it.each([2, 3] as const)('decode to the written values, RESP%i', (protocol) => {
-    fc.assert(
+  it.each([2, 3] as const)('decode to the written values, RESP%i', async (protocol) => {
+    await fc.assert(
       fc.property(fc.array(said, { maxLength: 8 }), cuts, (replies, places) => {
         const messages = replies.map((reply) => written(protocol, (writer) => reply.write(writer)));
         const parsed = parseReplies(Buffer.concat(messages), places);
@@ -192,8 +192,8 @@ describe('ReplyParser against a hostile server', () => {
     }),
   );
 
-  it('finds the same replies wherever the bytes are split, without throwing or using much memory', () => {
-    fc.assert(
+  it('finds the same replies wherever the bytes are split, without throwing or using much memory', async () => {
+    await fc.assert(
       fc.property(hostile, cuts, (stream, places) => {
         const whole = parseReplies(stream, []);
         const parser = new ReplyParser();
@@ -211,8 +211,8 @@ describe('ReplyParser against a hostile server', () => {
     );
   });
 
-  it('throws only CacheError PROTOCOL for garbage', () => {
-    fc.assert(
+  it('throws only CacheError PROTOCOL for garbage', async () => {
+    await fc.assert(
       fc.property(hostile, (stream) => {
         try {
           decodeReply(stream);

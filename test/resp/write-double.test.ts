@@ -1,7 +1,7 @@
 /**
  * `writeDouble` has a path of its own for short decimals, and must write the same text as `doubleText`.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { DOUBLE_TEXT_MAX, doubleText, writeDouble } from '../../src/resp';
 
@@ -20,11 +20,11 @@ test.each([
   [-0, '-0'],
 ])('%d is written as %s', (value, text) => expect(written(value)).toBe(text));
 
-test('any double, and decimals of any length', () => {
+test('any double, and decimals of any length', async () => {
   const decimal = fc
     .tuple(fc.maxSafeInteger(), fc.nat(16), fc.nat(20))
     .map(([digits, length, places]) => Number(`${String(digits).slice(0, length + 2)}e-${places}`));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.double(), decimal, decimal), (value) => written(value) === doubleText(value)),
     { numRuns: 50_000 },
   );

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Output } from '../../src/base';
 import { decodeReply, doubleText, encodeCommand, ReplyWriter, writeCommand } from '../../src/resp';
@@ -66,11 +66,11 @@ describe('ReplyWriter', () => {
 describe('commands, encoded', () => {
   const argument = fc.oneof(fc.string({ unit: 'binary' }), fc.maxSafeInteger(), fc.uint8Array());
 
-  it('are arrays of bulk strings, equal from encodeCommand and writeCommand', () => {
+  it('are arrays of bulk strings, equal from encodeCommand and writeCommand', async () => {
     expect(encodeCommand(['SET', 'ключ', 5, Buffer.from('v')]).toString()).toBe(
       '*4\r\n$3\r\nSET\r\n$8\r\nключ\r\n$1\r\n5\r\n$1\r\nv\r\n',
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(argument), (args) => {
         const message = encodeCommand(args);
         const out = new Output();
@@ -109,8 +109,8 @@ describe('doubleText', () => {
     expect(doubleText(value)).toBe(text);
   });
 
-  it('parses to the same number', () => {
-    fc.assert(
+  it('parses to the same number', async () => {
+    await fc.assert(
       fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (value) => {
         expect(Number(doubleText(value))).toBe(value);
       }),

@@ -2,7 +2,7 @@
  * Without faults, the simulated disk behaves like the real one. The same random operations run on both, and the
  * results are compared.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CacheError, Random, realFiles, type Files, type WritableFile } from '../../src/base';
 import { SimulatedDisk } from '../../src/testing/disk';
@@ -39,8 +39,8 @@ const step = fc
   .filter(({ operation, path }) => operation !== 'makeDirectory' || path === 'inner' || path === 'none/a');
 type Step = typeof step extends fc.Arbitrary<infer S> ? S : never;
 
-test('the same operations have the same results', () => {
-  fc.assert(
+test('the same operations have the same results', async () => {
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 5, maxLength: 30 }), (steps) => {
       const directory = makeFolder();
       const simulated = new SimulatedDisk(new Random(1), { directories: ['/data'] });

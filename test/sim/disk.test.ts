@@ -2,7 +2,7 @@
  * The simulated disk keeps what it guarantees, can lose everything else in every possible way, and does the same for
  * the same seed.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Random, type WritableFile } from '../../src/base';
 import { DiskCrash, SimulatedDisk, type DiskOperation, type DiskOptions } from '../../src/testing/disk';
@@ -41,12 +41,12 @@ test('paths are normalized', () => {
 });
 
 describe('bytes', () => {
-  test('synced bytes survive every power loss, whatever else is written', () => {
+  test('synced bytes survive every power loss, whatever else is written', async () => {
     const step = fc.record({
       operation: fc.constantFrom('write', 'write', 'sync', 'cut'),
       amount: fc.integer({ min: 0, max: 1500 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 12 }), fc.integer(), (steps, seed) => {
         const disk = newDisk();
         const file = disk.create('/data/a');

@@ -4,7 +4,7 @@
  */
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { isLinearizable, type RegisterOperation } from './models/linearizability';
 import { testData } from '../data';
@@ -58,11 +58,11 @@ describe('histories that are not linearizable', () => {
   ])('%s', (_, history) => expect(isLinearizable(history)).toBe(false));
 });
 
-test('random histories of a real register are linearizable, and a wrong read is detected', () => {
+test('random histories of a real register are linearizable, and a wrong read is detected', async () => {
   const operations = fc.array(fc.record({ kind: fc.nat(2), value: fc.nat(3), earlier: fc.nat(3), later: fc.nat(3) }), {
     maxLength: 20,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(operations, (plan) => {
       let state: number | null = null;
       const history = plan.map(({ kind, value, earlier, later }, i): RegisterOperation => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { CLUSTER_CLIENTS_RULE, clusterSlotOf, SlotRules } from '../../src/slots';
 
@@ -12,10 +12,10 @@ function slotBitByBit(key: Buffer): number {
   return crc % 16_384;
 }
 
-test('with cluster clients, a slot is a range of 16 slots of Redis Cluster', () => {
+test('with cluster clients, a slot is a range of 16 slots of Redis Cluster', async () => {
   const rules = new SlotRules([CLUSTER_CLIENTS_RULE]);
   const keys = fc.array(fc.oneof(fc.nat(255), fc.constantFrom(123, 125))).map((bytes) => Buffer.from(bytes));
-  fc.assert(
+  await fc.assert(
     fc.property(keys, (key) => {
       expect(clusterSlotOf(key)).toBe(slotBitByBit(key));
       expect(rules.slotOf(key, 0, key.length)).toBe(slotBitByBit(key) >> 4);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   batchesOf,
@@ -32,8 +32,8 @@ function after(ownerOf: readonly number[], moves: readonly Move[]): number[] {
 
 const sum = (values: readonly number[]): number => values.reduce((a, b) => a + b, 0);
 
-test('a plan by count gives each group its share, with as few moves as the best of all divisions', () => {
-  fc.assert(
+test('a plan by count gives each group its share, with as few moves as the best of all divisions', async () => {
+  await fc.assert(
     fc.property(owners, weights, (ownerOf, weightOf) => {
       const shares = sharesOf(ownerOf, weightOf);
       const isFair = (counts: number[]) =>
@@ -54,9 +54,9 @@ test('a plan by count gives each group its share, with as few moves as the best 
 });
 
 describe('a plan by size', () => {
-  test('empties groups of weight 0, and brings all within the largest slot of their shares', () => {
+  test('empties groups of weight 0, and brings all within the largest slot of their shares', async () => {
     const sizes = fc.array(fc.nat(100), { minLength: SLOTS, maxLength: SLOTS }).filter((each) => sum(each) > 0);
-    fc.assert(
+    await fc.assert(
       fc.property(owners, weights, sizes, (ownerOf, weightOf, sizeOf) => {
         const shares = sharesOf(after(ownerOf, planBySize(sharesOf(ownerOf, weightOf), sizeOf)), weightOf);
         for (const { slots, weight } of shares) {
@@ -88,8 +88,8 @@ test('batches keep to their limits, but have at least one slot', () => {
   ]);
 });
 
-test('lists of slots survive their text', () => {
-  fc.assert(
+test('lists of slots survive their text', async () => {
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.nat(1023), { minLength: 1 }), (slots) => {
       expect(parseSlots(slotsText(slots))).toEqual(slots.sort((a, b) => a - b));
     }),

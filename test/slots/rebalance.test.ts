@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ClusterView, planRebalance, SLOT_COUNT, spread } from '../../src/public/slots';
 import { rounds } from '../rounds';
@@ -26,8 +26,8 @@ function leastMoves(owned: number[]): number {
 }
 
 describe('planRebalance', () => {
-  test('ends with equal shares, all slots owned, and the fewest moves', () => {
-    fc.assert(
+  test('ends with equal shares, all slots owned, and the fewest moves', async () => {
+    await fc.assert(
       fc.property(views, (view) => {
         const moves = planRebalance(view);
         const before = counts(view);
@@ -70,8 +70,8 @@ describe('planRebalance', () => {
 });
 
 describe('spread', () => {
-  test('covers all slots once, in equal ranges', () => {
-    fc.assert(
+  test('covers all slots once, in equal ranges', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(fc.nat(9999), { minLength: 1, maxLength: SLOT_COUNT }), (groups) => {
         const ranges = spread(groups);
         expect(ranges.map(([, , group]) => group)).toEqual(groups);

@@ -1,5 +1,5 @@
 import crc from 'crc-32';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { SLOT_COUNT, slotOf, slotOfBytes } from '../../src/slots';
 
@@ -37,8 +37,8 @@ describe('slotOf', () => {
     }
   });
 
-  test('agrees with slotOfBytes at any position in a buffer', () => {
-    fc.assert(
+  test('agrees with slotOfBytes at any position in a buffer', async () => {
+    await fc.assert(
       fc.property(keys, fc.nat(9), fc.constantFrom(0, 505, 2000), (short, before, padding) => {
         const key = Buffer.concat([short.subarray(0, before), Buffer.alloc(padding, 'x'), short.subarray(before)]);
         expect(slotInside(key, before)).toBe(slotOf(key));
@@ -47,8 +47,8 @@ describe('slotOf', () => {
     );
   });
 
-  test('encodes a string as UTF-8, including lone surrogates', () => {
-    fc.assert(
+  test('encodes a string as UTF-8, including lone surrogates', async () => {
+    await fc.assert(
       fc.property(
         fc.string({ unit: fc.integer({ min: 0, max: 0xffff }).map((unit) => String.fromCharCode(unit)) }),
         (key) => {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CacheError } from '../../src/base';
 import { ClusterView, GROUP_NONE, GROUPS_MAX, type SlotId } from '../../src/slots';
@@ -39,8 +39,8 @@ function withPlaceReplaced(view: ClusterView, place: number, other: unknown): st
 }
 
 describe('a view', () => {
-  test('is not changed by later versions', () => {
-    fc.assert(
+  test('is not changed by later versions', async () => {
+    await fc.assert(
       fc.property(views, changes, (view, change) => {
         const before = JSON.stringify(view);
         const after = attempt(view, change);
@@ -51,8 +51,8 @@ describe('a view', () => {
     );
   });
 
-  test('survives JSON', () => {
-    fc.assert(
+  test('survives JSON', async () => {
+    await fc.assert(
       fc.property(views, (view) => {
         const text = JSON.stringify(view);
         expect(ClusterView.parse(text)).toEqual(view);
@@ -152,8 +152,8 @@ describe('a view', () => {
 });
 
 describe('parse', () => {
-  test('returns a view or throws BAD_VIEW for any input', () => {
-    fc.assert(
+  test('returns a view or throws BAD_VIEW for any input', async () => {
+    await fc.assert(
       fc.property(fc.oneof(fc.string(), fc.json(), fc.jsonValue(), fc.anything()), (source) => {
         refusal(() => ClusterView.parse(source));
       }),
@@ -161,12 +161,12 @@ describe('parse', () => {
     );
   });
 
-  test('returns a view or throws BAD_VIEW if one value of a valid view is replaced', () => {
+  test('returns a view or throws BAD_VIEW if one value of a valid view is replaced', async () => {
     const spoils = fc.oneof(
       fc.constantFrom<unknown>(-1, 1.5, 1e300, '', 'x', null, true, [], {}, NaN, -0, [[]], 1024),
       fc.jsonValue(),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(views, fc.nat(), spoils, (view, place, spoil) => {
         const spoiled = withPlaceReplaced(view, place, spoil);
         refusal(() => checkInvariants(ClusterView.parse(spoiled)));

@@ -2,7 +2,7 @@
  * Helpers for the tests of views: an arbitrary view, created by random changes from the empty one, and
  * the rules for every view, written independently of the constructor.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect } from 'vitest';
 import { CacheError } from '../../src/base';
 import { ClusterView, SLOT_COUNT, type MemberParts, type Role, type SlotId } from '../../src/slots';

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Random } from '../../src/base';
 import { Arena, sameBlock, SEGMENT_MASK, SEGMENT_SHIFT, type Address } from '../../src/storage/memory/arena';
@@ -79,11 +79,11 @@ const sizes = fc.oneof(
 
 afterEach(() => void vi.unstubAllGlobals());
 
-test('blocks never overlap and usedBytes is exact, whatever is allocated and freed', () => {
+test('blocks never overlap and usedBytes is exact, whatever is allocated and freed', async () => {
   const operations = fc.array(fc.oneof({ weight: 3, arbitrary: sizes }, { weight: 2, arbitrary: fc.constant(0) }), {
     maxLength: 120,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(operations, fc.integer(), (steps, seed) => {
       const marked = new MarkedArena();
       const random = new Random(seed);
@@ -135,9 +135,9 @@ describe('size classes', () => {
     expect(arena.usedBytes).toBe(0);
   });
 
-  test('two sizes share a block exactly if their classes have the same size', () => {
+  test('two sizes share a block exactly if their classes have the same size', async () => {
     const near = fc.tuple(sizes, fc.integer({ min: -200, max: 200 })).map(([a, by]) => [a, Math.max(1, a + by)]);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(near, fc.tuple(sizes, sizes)), ([a, b]) => {
         expect(sameBlock(a, b)).toBe(blockBytes(a) === blockBytes(b));
       }),
@@ -146,8 +146,8 @@ describe('size classes', () => {
 });
 
 describe('address 0', () => {
-  test('is never allocated, whatever is allocated first', () => {
-    fc.assert(
+  test('is never allocated, whatever is allocated first', async () => {
+    await fc.assert(
       fc.property(fc.oneof(sizes, fc.constantFrom(4 * MIB, 4 * MIB - 5, 3.75 * MIB + 1)), (bytes) => {
         const arena = new Arena();
         const address = arena.allocate(bytes);
@@ -248,8 +248,8 @@ test('an allocation that fails for lack of memory does not damage the arena', ()
 describe('trim', () => {
   const never = (): boolean => false;
 
-  test('releases the segments whose blocks are all freed, and only them', () => {
-    fc.assert(
+  test('releases the segments whose blocks are all freed, and only them', async () => {
+    await fc.assert(
       fc.property(fc.integer(), fc.integer({ min: 1, max: 40 }), (seed, keptMax) => {
         const marked = new MarkedArena();
         const random = new Random(seed);

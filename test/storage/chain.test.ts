@@ -2,7 +2,7 @@
  * Compares chains with an array. The limits are so small that nodes split and join all the time. After every
  * operation, checks the invariants between the deque, the listpacks of the nodes and the arena.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { Arena } from '../../src/storage/memory/arena';
@@ -143,8 +143,8 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
 );
 
 describe('a chain behaves like an array', () => {
-  test.each([-1, -2, -5, 1, 2, 7, 0, 40000])('nodes of %i', (limit) => {
-    fc.assert(
+  test.each([-1, -2, -5, 1, 2, 7, 0, 40000])('nodes of %i', async (limit) => {
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 40, size: 'max' }), (operations) => {
         const list = new List(limit);
         for (const change of operations) {

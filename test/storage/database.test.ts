@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../src/base';
 import { NO_EXPIRY } from '../../src/storage';
@@ -88,8 +88,8 @@ test.each([
   ['keys in many slots', numbered(2000, (n) => `key:${n}`)],
   ['keys of one slot', numbered(700, (n) => `{tag}${n}`)],
   ['keys that are empty, long or binary', ['', ...numbered(40, (n) => '\x00\xff{}'.repeat(n) + 'k'.repeat(n * 16))]],
-])('equals a Map after any operations: %s', (_, keys) => {
-  fc.assert(
+])('equals a Map after any operations: %s', async (_, keys) => {
+  await fc.assert(
     fc.property(fc.integer(), (seed) => {
       const modelled = new Modelled(new Random(seed));
       for (let batch = 0; batch < 3; batch++) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../src/base';
 import { ExpiryCycle, NO_EXPIRY } from '../../src/storage';
@@ -275,8 +275,8 @@ class TimedStore {
   }
 }
 
-test('whatever happens between interrupted runs, bounds stay valid and complete runs leave no expired key', () => {
-  fc.assert(
+test('whatever happens between interrupted runs, bounds stay valid and complete runs leave no expired key', async () => {
+  await fc.assert(
     fc.property(fc.integer(), (seed) => {
       const timed = new TimedStore(new Random(seed));
       for (let round = 0; round < 6; round++) {

@@ -1,7 +1,7 @@
 /**
  * Compares hashes whose fields expire with a plain map, in both encodings, with interrupted runs of the expiry cycle.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { ENCODING_NAMES, ExpiryCycle, NO_EXPIRY } from '../../src/storage';
@@ -93,8 +93,8 @@ const step = fc.oneof(
   fc.record({ do: fc.constant('cycle' as const), pages: fc.integer({ min: 1, max: 3 }) }),
 );
 
-test.each([2, 16, 512])('is a map whose fields expire, packed up to %i fields', (entriesMax) => {
-  fc.assert(
+test.each([2, 16, 512])('is a map whose fields expire, packed up to %i fields', async (entriesMax) => {
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 100 }), (steps) => {
       const subject = new Subject(entriesMax);
       const { store, model } = subject;

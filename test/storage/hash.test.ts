@@ -1,7 +1,7 @@
 /**
  * Compares hashes with a plain map, while they are packed, after they have become large, and until they are empty.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { ENCODING_NAMES } from '../../src/storage';
@@ -66,8 +66,8 @@ const step = fc.oneof(
 );
 
 describe('is a map from fields to values', () => {
-  test.each([2, 16, 512])('packed up to %i fields', (entries) => {
-    fc.assert(
+  test.each([2, 16, 512])('packed up to %i fields', async (entries) => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 120 }), fc.boolean(), (steps, isCompressed) => {
         const subject = new Subject();
         if (isCompressed) compressEverything(subject.store.keyspace);

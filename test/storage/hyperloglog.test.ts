@@ -3,7 +3,7 @@
  * and tries invalid strings. The transcripts and test/compatibility/oracle/hyperloglog.test.ts show that the bytes are the same
  * as in Redis.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, Random } from '../../src/base';
 import { REGISTER_COUNT } from '../../src/values/hyperloglog/cardinality';
@@ -47,9 +47,9 @@ function registersOf(sketch: Sketch): Buffer {
 
 const element = fc.uint8Array({ maxLength: 40 });
 
-test('hashes as MurmurHash64A does', () => {
+test('hashes as MurmurHash64A does', async () => {
   const hash = new MurmurHash();
-  fc.assert(
+  await fc.assert(
     fc.property(element, fc.nat(3), (bytes, offset) => {
       const shifted = new Uint8Array(offset + bytes.length + 1).fill(255);
       shifted.set(bytes, offset);
@@ -62,8 +62,8 @@ test('hashes as MurmurHash64A does', () => {
 });
 
 describe('sparse and dense', () => {
-  test('have the same registers, whenever one is converted to the other', () => {
-    fc.assert(
+  test('have the same registers, whenever one is converted to the other', async () => {
+    await fc.assert(
       fc.property(
         fc.array(element, { maxLength: 200 }),
         fc.integer({ min: 0, max: 400 }),
@@ -117,8 +117,8 @@ describe('strings that only look like a HyperLogLog', () => {
     // Half of them begin with all registers but 64, so that much of the rest is read.
     .map(([first, runs, isNearlyWhole]) => Buffer.from([...first, ...(isNearlyWhole ? [0x7f, 0xbf] : []), ...runs]));
 
-  test('cause no exceptions, endless loops or writes outside the string', () => {
-    fc.assert(
+  test('cause no exceptions, endless loops or writes outside the string', async () => {
+    await fc.assert(
       fc.property(lookAlike, fc.nat(REGISTER_COUNT - 1), fc.integer({ min: 1, max: 51 }), (bytes, index, value) => {
         const guarded = Buffer.concat([Buffer.from([1]), bytes, Buffer.from([255, 255])]);
         const before = Buffer.from(guarded);

@@ -2,7 +2,7 @@
  * Compares intsets with plain sets of BigInts, and tries invalid bytes. test/compatibility/oracle/packed-encodings.test.ts shows
  * that the bytes are the same as in Redis.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { Int64 } from '../../src/storage/int64';
@@ -54,9 +54,9 @@ function widthOf(value: bigint): number {
 }
 
 describe('an intset', () => {
-  test('contains what was added and not removed, in order, with the greatest width so far', () => {
+  test('contains what was added and not removed, in order, with the greatest width so far', async () => {
     const step = fc.tuple(fc.boolean(), int64);
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const growing = new GrowingSet();
         const { set } = growing;
@@ -111,8 +111,8 @@ describe('an intset', () => {
     expect(growing.set.widthBytes).toBe(4);
   });
 
-  test('is recognized by its bytes', () => {
-    fc.assert(
+  test('is recognized by its bytes', async () => {
+    await fc.assert(
       fc.property(fc.array(int64, { maxLength: 20 }), disturbed, (values, disturb) => {
         const growing = new GrowingSet();
         for (const value of values) growing.add(String(value));
@@ -131,10 +131,10 @@ describe('an intset', () => {
 });
 
 describe('an int64', () => {
-  test('is read, written and formatted like a BigInt', () => {
+  test('is read, written and formatted like a BigInt', async () => {
     const value = new Int64();
     const target = Buffer.alloc(32);
-    fc.assert(
+    await fc.assert(
       fc.property(int64, (expected) => {
         const text = bytes(String(expected));
         expect(value.parse(text.buffer, text.start, text.end)).toBe(true);
@@ -151,9 +151,9 @@ describe('an int64', () => {
     );
   });
 
-  test('has only one text form', () => {
+  test('has only one text form', async () => {
     const value = new Int64();
-    fc.assert(
+    await fc.assert(
       fc.property(textOfMember, (text) => {
         const isSpelling = /^(0|-?[1-9]\d*)$/.test(text) && BigInt.asIntN(64, BigInt(text)) === BigInt(text);
         const view = bytes(text);

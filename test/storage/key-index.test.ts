@@ -2,7 +2,7 @@
  * The tables alone, with hashes that the test chooses: collisions and crowded pages that real hashes do not produce.
  */
 import { strictEqual } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test, vi } from 'vitest';
 import { Random } from '../../src/base';
 import { Arena, type Address } from '../../src/storage/memory/arena';
@@ -73,8 +73,8 @@ describe.each([
   ['homes that wrap around the end of the page', hashesOf(1, 0x20).map((n) => n + 0x3f0)],
   ['few hashes', hashesOf(0x20000001, 8)],
 ])('%s', (_, hashes) => {
-  test('finds exactly the existing keys, whatever is inserted and removed', () => {
-    fc.assert(
+  test('finds exactly the existing keys, whatever is inserted and removed', async () => {
+    await fc.assert(
       fc.property(fc.array(hashes, { maxLength: 90 }), fc.integer(), (list, seed) => {
         const table = new Table();
         const random = new Random(seed);
@@ -92,9 +92,9 @@ describe.each([
     );
   });
 
-  test('hundreds of keys, then none', () => {
+  test('hundreds of keys, then none', async () => {
     const table = new Table();
-    for (const [number, hash] of fc.sample(hashes, { numRuns: 600, seed: 11 }).entries()) {
+    for (const [number, hash] of (await fc.sample(hashes, { numRuns: 600, seed: 11 })).entries()) {
       table.insert(`key:${number}`, hash);
     }
     table.check();

@@ -2,7 +2,7 @@
  * Compares lists with an array, while they are packed, after they have become large, when they are packed again,
  * and until they are empty. chain.test.ts covers the nodes of large lists.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { ENCODING_NAMES } from '../../src/storage';
@@ -127,8 +127,8 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
   }),
 );
 
-test.each([-1, -2, 1, 5])('a list behaves like an array, in nodes of %i', (limit) => {
-  fc.assert(
+test.each([-1, -2, 1, 5])('a list behaves like an array, in nodes of %i', async (limit) => {
+  await fc.assert(
     fc.property(fc.array(operation, { maxLength: 40, size: 'max' }), (operations) => {
       const subject = new Subject(limit);
       for (const change of operations) {

@@ -2,7 +2,7 @@
  * Compares elements that are written as replies with the same elements encoded one by one: with headers and
  * lengths of all sizes, across chunks of the output, and into an output without a view as words.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Bytes, Output, widen } from '../../src/base';
 import {
@@ -36,8 +36,8 @@ const element = fc.oneof(
   fc.constantFrom('9223372036854775807', 'x'.repeat(600), 'y'.repeat(5000), 'z'.repeat(20000)),
 );
 
-test.each([true, false])('any range of elements, in memory with a view as words: %s', (isWide) => {
-  fc.assert(
+test.each([true, false])('any range of elements, in memory with a view as words: %s', async (isWide) => {
+  await fc.assert(
     fc.property(fc.array(element, { maxLength: 400, size: 'max' }), fc.nat(410), fc.nat(410), (texts, from, count) => {
       const first = Math.min(from, texts.length);
       const { u8, base, length } = pack(texts, isWide);

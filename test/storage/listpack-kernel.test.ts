@@ -2,7 +2,7 @@
  * The quick check of listpacks accepts nothing that the complete checks refuse, and nearly all that they accept. The
  * search for shared elements is right or gives up, whatever the encoding of the elements.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Bytes, Random, widen } from '../../src/base';
 import { KeyHash } from '../../src/storage/tables/key-hash';
@@ -37,9 +37,9 @@ const text = fc.oneof(
   fc.constantFrom('1', '128', '-5000', '9223372036854775807'),
 );
 
-test('agrees with the complete checks, and accepts no damage that they refuse', () => {
+test('agrees with the complete checks, and accepts no damage that they refuse', async () => {
   const damage = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { minLength: 1, maxLength: 2 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(text, { maxLength: 8 }), fc.constantFrom(1, 2), damage, (texts, step, changes) => {
       const listpack = listpackOf(texts);
       expect(passes(listpack, step)).toBe(isValid(listpack, step));
@@ -127,9 +127,9 @@ test.each([...INTEGERS, ...TEXTS])('takes only the shortest encoding of "%s"', (
   }
 });
 
-test('finds the elements that two listpacks share', () => {
+test('finds the elements that two listpacks share', async () => {
   const names = fc.uniqueArray(fc.oneof(text, fc.constantFrom(...INTEGERS, ...TEXTS)), { minLength: 1, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(names, names, (own, other) => {
       expect(shared(listpackOf(own), listpackOf(other))).toEqual(own.map((name) => Number(other.includes(name))));
     }),

@@ -2,7 +2,7 @@
  * Compares listpacks with plain arrays, and tries invalid bytes. test/compatibility/oracle/packed-encodings.test.ts shows that
  * the bytes are the same as in Redis.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, widen } from '../../src/base';
 import {
@@ -48,8 +48,8 @@ const textAt = (listpack: Listpack, at: number): string => listpack.read(at, new
 const texts = fc.array(textOfMember, { maxLength: 30 });
 
 describe('a listpack', () => {
-  test('has the written elements, in both directions, by index and by text', () => {
-    fc.assert(
+  test('has the written elements, in both directions, by index and by text', async () => {
+    await fc.assert(
       fc.property(texts, textOfMember, (all, other) => {
         const { listpack, start, end } = listpackOf(all);
         expect(isValidListpack(listpack.u8, start, end, true)).toBe(true);
@@ -72,8 +72,8 @@ describe('a listpack', () => {
     );
   });
 
-  test('can be searched in steps, from any position', () => {
-    fc.assert(
+  test('can be searched in steps, from any position', async () => {
+    await fc.assert(
       fc.property(texts, fc.nat(30), fc.integer({ min: 1, max: 4 }), (all, from, step) => {
         const { listpack } = listpackOf(all);
         const places = forward(listpack);
@@ -154,8 +154,8 @@ describe('a listpack', () => {
 });
 
 describe('the check', () => {
-  test('accepts no bytes whose iteration would leave the listpack', () => {
-    fc.assert(
+  test('accepts no bytes whose iteration would leave the listpack', async () => {
+    await fc.assert(
       fc.property(texts, disturbed, (all, disturb) => {
         const { listpack, start, end } = listpackOf(all);
         const hostile = disturb(Buffer.from(listpack.u8.subarray(start, end)));

@@ -1,7 +1,7 @@
 /**
  * Lookahead affects only the time: every lookup finds the same record with and without it.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { LOOKAHEAD_MAX } from '../../src/storage';
@@ -28,14 +28,14 @@ function batchOf(store: Store, keys: readonly string[]): { buffer: Buffer; views
 }
 
 describe('a batch of keys', () => {
-  test('gives the same lookups as without lookahead, in tables of any size', () => {
+  test('gives the same lookups as without lookahead, in tables of any size', async () => {
     const store = new Store();
     for (let i = 0; i < 5000; i++) store.set(i % 2 === 0 ? `{tag}${i}` : `key:${i}`, `value ${i}`);
     // Some keys repeat, and some have the same length and last byte.
     const key = fc
       .oneof(fc.nat({ max: 6000 }), fc.constantFrom(101, 111))
       .map((i) => (i % 2 === 0 ? `{tag}${i}` : `key:${i}`));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(key, { minLength: 1, maxLength: LOOKAHEAD_MAX }), (keys) => {
         const plain = keys.map((each) => store.database().peek(Bytes.of(each)));
         const { views } = batchOf(store, keys);

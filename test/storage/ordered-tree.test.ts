@@ -3,7 +3,7 @@
  * invariants: order, sizes, smallest elements, links between leaves, fill of the nodes, and that no block is lost.
  */
 import { strictEqual } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, CacheError, Random } from '../../src/base';
 import { Arena, type Address } from '../../src/storage/memory/arena';
@@ -280,8 +280,8 @@ describe.each([
   ['few scores', fewScores, manyNames],
   ['one score, names that begin others', fc.constant(0), nested],
 ])('%s', (_, scores, names) => {
-  test('behaves like a sorted array, and stays valid', () => {
-    fc.assert(
+  test('behaves like a sorted array, and stays valid', async () => {
+    await fc.assert(
       fc.property(
         fc.integer({ min: 0, max: 400 }),
         fc.integer(),
@@ -408,8 +408,8 @@ test('ascending elements leave full leaves behind', () => {
   for (; nodes.next(leaf) !== 0; leaf = nodes.next(leaf)) expect(nodes.count(leaf)).toBeGreaterThanOrEqual(63);
 });
 
-test('running out of memory at any moment leaves a valid tree, and removals still work', () => {
-  fc.assert(
+test('running out of memory at any moment leaves a valid tree, and removals still work', async () => {
+  await fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 900 }),
       fc.integer(),

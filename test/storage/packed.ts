@@ -2,7 +2,7 @@
  * Arbitraries for packed encodings: members that use every form of an encoding, and damage as in broken or
  * malicious input.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** An int64, mostly near a limit where encodings change. */
 export const int64: fc.Arbitrary<bigint> = fc.oneof(

@@ -3,7 +3,7 @@
  * the time. The model knows which encoding Redis 7.2 would use: it repeats the rules of Redis' setTypeAdd.
  */
 import { strictEqual } from 'node:assert';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, Output } from '../../src/base';
 import { Draft, ENCODING_INTSET, ENCODING_NAMES } from '../../src/storage';
@@ -242,8 +242,8 @@ const operation: fc.Arbitrary<(sets: Sets) => void> = fc.oneof(
 );
 
 describe('sets', () => {
-  test('have the expected members and encoding after any operations', () => {
-    fc.assert(
+  test('have the expected members and encoding after any operations', async () => {
+    await fc.assert(
       fc.property(fc.array(operation, { minLength: 1, maxLength: 40 }), (operations) => {
         const sets = new Sets();
         for (const one of operations) {

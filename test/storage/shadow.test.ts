@@ -2,7 +2,7 @@
  * Databases that are filled while clients use the old ones. Before they are adopted, clients see only the old
  * data; afterwards only the new. A snapshot in progress contains the data from its beginning.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import {
@@ -131,13 +131,13 @@ class Snapshot {
   }
 }
 
-test('whatever clients do, they see their old data until the loaded data replaces it', () => {
+test('whatever clients do, they see their old data until the loaded data replaces it', async () => {
   const steps = fc.array(fc.tuple(fc.integer({ min: 1, max: 300 }), fc.array(operation, { maxLength: 4 })), {
     minLength: 1,
     maxLength: 25,
   });
   const whether = fc.boolean();
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(operation, { maxLength: 40 }),
       steps,

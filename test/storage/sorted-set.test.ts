@@ -2,7 +2,7 @@
  * Compares sorted sets with an array that is sorted after every change. The limits are so small that both
  * encodings occur all the time. There are few different scores, so that the names often decide the order.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, Random } from '../../src/base';
 import { Draft, ENCODING_NAMES, NO_EXPIRY } from '../../src/storage';
@@ -229,8 +229,8 @@ function drop(sets: SortedSets, of: string): void {
 }
 
 describe('a sorted set', () => {
-  test('equals the model after any operations, and leaves no memory behind', () => {
-    fc.assert(
+  test('equals the model after any operations, and leaves no memory behind', async () => {
+    await fc.assert(
       fc.property(fc.array(operation, { maxLength: 80, size: 'max' }), (operations) => {
         const sets = new SortedSets();
         for (const one of operations) {
@@ -246,8 +246,8 @@ describe('a sorted set', () => {
     );
   });
 
-  test('orders names if all scores are equal', () => {
-    fc.assert(
+  test('orders names if all scores are equal', async () => {
+    await fc.assert(
       fc.property(fc.uniqueArray(name, { minLength: 1, maxLength: 20 }), name, (names, bound) => {
         const sets = new SortedSets();
         for (const which of names) add(sets, 'a', which, 7, 0);

@@ -2,7 +2,7 @@
  * Walks that begin inside a node, and the text of neighbouring IDs, compared with BigInt near the borders of 32 and
  * 64 bits.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Output } from '../../src/base';
 import { Stream } from '../../src/values/stream/stream';
@@ -36,12 +36,12 @@ function append(stream: Stream, id: bigint, fields: readonly string[]): void {
   stream.append(idOf(id), args, 0, fields.length / 2);
 }
 
-test('a walk from any ID has the entries from there on', () => {
+test('a walk from any ID has the entries from there on', async () => {
   const store = new Store();
   const stream = new Stream(store.keyspace);
   const key = bytes('stream');
   const someIds = fc.uniqueArray(anyId.filter(Boolean), { minLength: 1, maxLength: 30, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(someIds, (ids) => {
       ids.sort((a, b) => (a < b ? -1 : 1));
       store.delete('stream');
@@ -67,9 +67,9 @@ test('a walk from any ID has the entries from there on', () => {
   );
 });
 
-test('the text of an ID does not depend on the one before it', () => {
+test('the text of an ID does not depend on the one before it', async () => {
   const steps = fc.array(fc.constantFrom(1n, 9n, 99_999n, 10n ** 9n - 1n, 10n ** 9n, 2n ** 31n, 2n ** 32n - 1n, -1n));
-  fc.assert(
+  await fc.assert(
     fc.property(part, steps, (ms, all) => {
       for (const step of all) {
         ms = (ms + step) & MAX;

@@ -1,7 +1,7 @@
 /**
  * Compares streams with a plain list of entries, and their groups with plain maps, with nodes of all sizes.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { Int64 } from '../../src/storage/int64';
@@ -160,8 +160,8 @@ describe('is a list of entries by id', () => {
     [3, 0],
     [0, 200],
     [100, 4096],
-  ])('in nodes of %i entries and %i bytes', (entries, nodeBytes) => {
-    fc.assert(
+  ])('in nodes of %i entries and %i bytes', async (entries, nodeBytes) => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 80 }), place, place, (steps, from, to) => {
         const subject = new Subject();
         subject.store.keyspace.limits['stream-node-max-entries'] = entries;
@@ -334,8 +334,8 @@ const groupStep = fc.oneof(
 );
 
 describe('groups know the pending entries of each consumer', () => {
-  test('after any operations, and in copies', () => {
-    fc.assert(
+  test('after any operations, and in copies', async () => {
+    await fc.assert(
       fc.property(fc.array(groupStep, { maxLength: 100 }), (steps) => {
         const subject = new GroupSubject();
         for (const each of steps) {
@@ -383,8 +383,8 @@ const part = fc.oneof(
 const anyId = fc.tuple(part, part).map(([ms, sequence]) => idOf(ms, sequence));
 
 describe('an id', () => {
-  test('is parsed, formatted, compared, incremented and stored like a 128-bit number', () => {
-    fc.assert(
+  test('is parsed, formatted, compared, incremented and stored like a 128-bit number', async () => {
+    await fc.assert(
       fc.property(anyId, anyId, (a, b) => {
         const id = streamId(a);
         expect(numberOf(id)).toBe(a);

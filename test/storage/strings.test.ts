@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { ENCODING_NAMES, KEEP_EXPIRY, NO_EXPIRY } from '../../src/storage';
@@ -209,12 +209,12 @@ describe('expiry', () => {
 });
 
 describe('ranges', () => {
-  test('equal those of a buffer, with gaps of zeros', () => {
+  test('equal those of a buffer, with gaps of zeros', async () => {
     const write = fc.record({
       offset: fc.oneof(fc.nat(80), fc.nat(6000)),
       length: fc.oneof(fc.nat(20), fc.nat(700)),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(300), fc.array(write, { maxLength: 25 }), fc.boolean(), (first, writes, isCompressed) => {
         const store = new Store();
         if (isCompressed) compressEverything(store.keyspace);

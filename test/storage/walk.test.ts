@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test, vi } from 'vitest';
 import { Random } from '../../src/base';
 import { forEachKey, scan } from '../../src/storage';
@@ -32,8 +32,8 @@ describe.each([
     }
   });
 
-  test('sees keys that always exist exactly once, and all others at most once', () => {
-    fc.assert(
+  test('sees keys that always exist exactly once, and all others at most once', async () => {
+    await fc.assert(
       fc.property(
         fc.integer(),
         fc.integer({ min: 1, max: 300 }),

@@ -171,7 +171,7 @@ function Pages({ first, read }: { first: View | null; read: Read }) {
         {isBusy ? 'Reading …' : rows.length > 0 && `Rows ${before + 1} to ${before + rows.length}`}
       </Pager>
       {refusal && <Refused refusal={refusal} />}
-      <Table
+      <Table<number>
         name="value"
         isPlain
         rows={rows.map((_, row) => row)}

@@ -2,7 +2,7 @@
  * Locks that the kernel gives up when their process ends, however it ends. So no lock is ever stale, and it also holds
  * against processes of other containers.
  *
- * Node has no flock(2), and no package has it for Node 20 on both glibc and musl. Windows, macOS and the BSDs lock a file
+ * Node has no flock(2), and no package has it for both glibc and musl. Windows, macOS and the BSDs lock a file
  * while they open it. On Linux, an addon makes the call.
  */
 import { spawnSync } from 'node:child_process';

@@ -130,7 +130,7 @@ export class Store {
     if (built.data.value !== null) valuesOfBuild.add(built.data.value);
     const tags = [...built.tags, ...otherTags.map(plainTag)];
     const since = await this.stampOfBuild();
-    const marks = await Promise.all(tags.map((tag) => since && this.cache!.tags.markOf(tag)));
+    const marks = await Promise.all(tags.map(async (tag) => since && this.cache!.tags.markOf(tag)));
     // A mark that is missing, or of another epoch, proves nothing.
     const changed = tags.filter((_, i) => marks[i] !== null && marks[i] !== since && isAtOrBefore(since, marks[i]));
     for (const tag of changed) build.spend(tag);

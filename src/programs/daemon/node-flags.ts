@@ -3,10 +3,10 @@ import { setFlagsFromString } from 'node:v8';
 
 const NODE_DEFAULT_THREADS = 4;
 /** In another version of Node, a flag of V8 may be unknown or have another effect. It then runs with its defaults. */
-const TRIED_VERSIONS = [20, 22, 24, 26];
+const TRIED_VERSION = 26;
 
 export function isTriedNode(): boolean {
-  return TRIED_VERSIONS.includes(Number.parseInt(process.versions.node, 10));
+  return Number.parseInt(process.versions.node, 10) === TRIED_VERSION;
 }
 
 function setFlag(flag: string): void {

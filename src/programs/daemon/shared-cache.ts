@@ -76,7 +76,7 @@ function watch(node: DataNode): void {
   setInterval(() => utimesSync(unixsocket, new Date(), new Date()), TOUCH_EVERY_MS);
   rmSync(join(folder, 'starting'), { force: true });
   // Deno drops a message that is still on its way at a disconnection.
-  process.send!('ready', () => process.connected && process.disconnect());
+  process.send!('ready', () => process.connected && process.disconnect!());
 }
 
 if (process.send === undefined) detach();

@@ -8,7 +8,6 @@
 import { realpathSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { isMainThread } from 'node:worker_threads';
-import { openAddon } from '../../base';
 import { nodeFlags } from './node-flags';
 
 /** This variable is set only for the new Node. It has the former NODE_OPTIONS. */
@@ -22,10 +21,10 @@ export function fitThreadCount(programUrl: string): void {
     if (env[FORMER_OPTIONS] === undefined && flags.length > 0 && mayReplace(programUrl)) {
       env[FORMER_OPTIONS] = env.NODE_OPTIONS ?? '';
       env.NODE_OPTIONS = [...flags, env[FORMER_OPTIONS]].join(' ');
-      replaceProcess(execPath, [argv0, ...execArgv, ...argv.slice(1)]);
+      process.execve?.(execPath, [argv0, ...execArgv, ...argv.slice(1)], { ...env });
     }
   } catch {
-    // This system has neither `process.execve` nor the addon, or does not permit them.
+    // This system has no `execve`, or does not permit it.
   }
   if (env[FORMER_OPTIONS] !== undefined) env.NODE_OPTIONS = env[FORMER_OPTIONS];
   delete env[FORMER_OPTIONS];
@@ -41,11 +40,4 @@ function mayReplace(programUrl: string): boolean {
     !argv.some((word) => /^\/(dev|proc\/self)\/fd\//.test(word)) &&
     realpathSync(argv[1]) === fileURLToPath(programUrl)
   );
-}
-
-function replaceProcess(path: string, words: readonly string[]): void {
-  // Node has this function from 22.15 on.
-  const { execve } = process as { execve?: (path: string, words: readonly string[], env: object) => void };
-  if (execve !== undefined) return execve(path, words, { ...process.env });
-  openAddon<{ execute(words: Uint8Array): number }>('threads').execute(Buffer.from([path, ...words, ''].join('\0')));
 }

@@ -1,12 +1,11 @@
 /** Loads a JavaScript file of the user into a daemon, wherever the file is and whichever tool has written it. */
 import { spawnSync } from 'node:child_process';
-import Module, { createRequire } from 'node:module';
+import { createRequire, registerHooks } from 'node:module';
 import { dirname, join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { CacheError } from '../../base';
 
 type Exports = Record<string, unknown>;
-type Resolve = (name: string, ...rest: unknown[]) => unknown;
 
 export async function loadUserModule(path: string): Promise<Exports> {
   try {
@@ -37,23 +36,16 @@ function lendOwnPackage(): void {
   const require = createRequire(import.meta.url);
   const manifest = require.resolve('slotcache/package.json');
   const { exports } = require(manifest) as { exports: Record<string, { import?: { default: string } }> };
-  const paths = new Map(
+  const urls = new Map(
     Object.entries(exports).map(([name, files]) => [
       name.replace('.', 'slotcache'),
-      join(dirname(manifest), files.import?.default ?? name),
+      pathToFileURL(join(dirname(manifest), files.import?.default ?? name)).href,
     ]),
   );
-  const urls = new Map([...paths].map(([name, path]) => [name, pathToFileURL(path).href]));
-  const loader = Module as unknown as { registerHooks?: (hooks: object) => void; _resolveFilename: Resolve };
-  if (loader.registerHooks !== undefined) {
-    return loader.registerHooks({
-      resolve: (name: string, context: unknown, next: Resolve) =>
-        urls.has(name) ? { url: urls.get(name), shortCircuit: true } : next(name, context),
-    });
-  }
-  // Before Node 22.15, a hook runs in a thread of its own, and does not see `require`.
-  const hook = `export const resolve = (name, context, next) => next(new Map(${JSON.stringify([...urls])}).get(name) ?? name, context);`;
-  Module.register(`data:text/javascript,${encodeURIComponent(hook)}`);
-  const resolve = loader['_resolveFilename'].bind(Module);
-  loader['_resolveFilename'] = (name, ...rest) => paths.get(name) ?? resolve(name, ...rest);
+  registerHooks({
+    resolve(name, context, next) {
+      const url = urls.get(name);
+      return url === undefined ? next(name, context) : { url, shortCircuit: true };
+    },
+  });
 }

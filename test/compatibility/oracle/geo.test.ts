@@ -6,7 +6,7 @@
  * limits of coordinates. Sets have a few members, which are packed, or thousands. All positions are different,
  * because Redis does not define which of several equally distant members COUNT omits.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { rounds } from '../../rounds';
 import { command, type StageSession } from '../transcripts/session';
@@ -138,7 +138,7 @@ describe.skipIf(new OracleStage(2).skipped !== null)('positions', () => {
   test('are found as in Redis', async () => {
     const steps = fc.array(step, { minLength: 5, maxLength: 30, size: 'max' });
     await fc.assert(
-      fc.asyncProperty(places, steps, async (all, searches) => {
+      fc.property(places, steps, async (all, searches) => {
         const members = all.flatMap(([x, y], i) => [x, y, String(i)]);
         const commands = [['FLUSHALL'], ['GEOADD', '{t}a', ...members], ...searches, ...inspection];
         const [actual, expected] = await Promise.all([

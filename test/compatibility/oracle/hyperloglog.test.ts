@@ -5,7 +5,7 @@
  * There are few runs with many elements, so that strings grow from a few runs to the limit of the sparse
  * encoding and beyond.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { rounds } from '../../rounds';
 import { command, type StageSession } from '../transcripts/session';
@@ -65,7 +65,7 @@ describe.skipIf(new OracleStage(2).skipped !== null)('HyperLogLogs', () => {
 
   test('are those of Redis, byte for byte', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(step, { minLength: 1, maxLength: 12 }), async (steps) => {
+      fc.property(fc.array(step, { minLength: 1, maxLength: 12 }), async (steps) => {
         const [actual, expected] = await Promise.all([play(sessions.tested, steps), play(sessions.oracle, steps)]);
         expect(actual).toEqual(expected);
       }),

@@ -5,7 +5,7 @@
  * Two things are left out: OBJECT ENCODING, because Redis 7.0 has no packed lists; and LREM and LPOS with the
  * least int64, to which 7.2 replies differently.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { rounds } from '../../rounds';
 import { command, type Stage, type StageSession } from '../transcripts/session';
@@ -109,14 +109,14 @@ describe.each(directStages())('$name', (stage: Stage) => {
 
     test('by replies and by what is left', async () => {
       const sequences = fc.array(listCommand, { minLength: 1, maxLength: COMMANDS_PER_RUN_MAX, size: 'max' });
-      await fc.assert(fc.asyncProperty(size, sequences, compare), { numRuns: RUNS, seed: SEED });
+      await fc.assert(fc.property(size, sequences, compare), { numRuns: RUNS, seed: SEED });
     });
 
     test('by what touches a watched key', async () => {
       const watched = fc.tuple(key, listCommand);
       const sequences = fc.array(watched, { minLength: 1, maxLength: COMMANDS_PER_RUN_MAX, size: 'max' });
       await fc.assert(
-        fc.asyncProperty(size, sequences, async (chosen, sequence) => {
+        fc.property(size, sequences, async (chosen, sequence) => {
           await compare(
             chosen,
             sequence.flatMap(([name, words]): Word[][] => [['WATCH', name], words, ['MULTI'], ['EXEC']]),

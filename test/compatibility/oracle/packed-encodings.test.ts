@@ -6,7 +6,7 @@
  * container), version and CRC. Strings may be compressed or encoded as integers. This reader decodes them
  * without most of src/.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Bytes, splitArguments } from '../../../src/base';
 import { Intset, INTSET_HEADER_BYTES, isValidIntset } from '../../../src/storage/structures/intset';
@@ -153,7 +153,7 @@ describe.skipIf(new OracleStage(2).skipped !== null)('the bytes of a real Redis'
 
   test('hashes have the same listpacks', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uniqueArray(member, { minLength: 1, maxLength: 30 }), async (fields) => {
+      fc.property(fc.uniqueArray(member, { minLength: 1, maxLength: 30 }), async (fields) => {
         const texts = fields.flatMap((field, i) => [field, fields[(i * 7) % fields.length]]);
         expectLast(await dump(RDB_HASH_LISTPACK, 'HSET', texts), listpackOf(texts));
       }),
@@ -163,7 +163,7 @@ describe.skipIf(new OracleStage(2).skipped !== null)('the bytes of a real Redis'
 
   test('lists have the same listpacks', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(textOfMember, { minLength: 1, maxLength: 12 }), async (texts) => {
+      fc.property(fc.array(textOfMember, { minLength: 1, maxLength: 12 }), async (texts) => {
         const reader = await dump(RDB_LIST_QUICKLIST, 'RPUSH', texts);
         expect([reader.length(), reader.length()]).toEqual([1, 2]);
         expectLast(reader, listpackOf(texts));
@@ -174,7 +174,7 @@ describe.skipIf(new OracleStage(2).skipped !== null)('the bytes of a real Redis'
 
   test('sets of integers have the same intsets', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(int64.map(String), { minLength: 1, maxLength: 60 }), async (texts) => {
+      fc.property(fc.array(int64.map(String), { minLength: 1, maxLength: 60 }), async (texts) => {
         expectLast(await dump(RDB_SET_INTSET, 'SADD', texts), intsetOf(texts));
       }),
       { numRuns: RUNS, seed: SEED },
@@ -193,7 +193,7 @@ describe.skipIf(new OracleStage(2).skipped !== null)('the bytes of a real Redis'
       return Array.from({ length: doublings + 1 }, () => parts.join('')).join('');
     });
     await fc.assert(
-      fc.asyncProperty(text, async (value) => {
+      fc.property(text, async (value) => {
         const reader = await dump(RDB_STRING, 'SET', [value]);
         // Short strings may be stored as integers.
         if (value.length < COMPRESSED_FROM_BYTES) return;

@@ -5,7 +5,7 @@
  *
  * The fuzzer (test/fuzz/differential-fuzzer.ts) omits SPOP, and its sets seldom have integers of different widths.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 type Words = (string | Buffer)[];
 

@@ -8,7 +8,7 @@
  *
  * The fuzzer (test/fuzz/differential-fuzzer.ts) creates no keys that BY and GET could find, so it does not cover them.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 type Words = (string | Buffer)[];
 

@@ -9,7 +9,7 @@
  * The fuzzer (test/fuzz/differential-fuzzer.ts) does not compare ranges by name, because its members have different
  * scores. It also needs many more commands to find a mistake in the weights of combined sets.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 type Word = string | Buffer;
 type Words = Word[];

@@ -10,7 +10,7 @@
  * The fuzzer (test/fuzz/differential-fuzzer.ts) seldom reaches the limit of approximate trimming (LIMIT), because its
  * streams are short.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 type Words = string[];
 

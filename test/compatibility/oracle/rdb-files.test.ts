@@ -3,7 +3,7 @@
  * or be refused by both. Files that a redis-server saves, with values of every type and encoding, must load
  * here.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readdirSync, readFileSync } from 'node:fs';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Bytes, CacheError, Random } from '../../../src/base';
@@ -195,12 +195,12 @@ describe.skipIf(oracleVersion === null)('files saved by redis-server load here',
   });
 
   test('after random commands', async () => {
-    const sample = (arbitrary: fc.Arbitrary<(string | Buffer)[]>): (string | Buffer)[][] =>
+    const sample = (arbitrary: fc.Arbitrary<(string | Buffer)[]>) =>
       fc.sample(arbitrary, { numRuns: rounds(100, 500), seed: SEED });
     for (const commands of [
-      sample(randomSetCommand),
-      [...SORTED_SET_SETUP.filter(([name]) => name !== 'CONFIG'), ...sample(randomSortedSetCommand)],
-      sample(randomStreamCommand),
+      await sample(randomSetCommand),
+      [...SORTED_SET_SETUP.filter(([name]) => name !== 'CONFIG'), ...(await sample(randomSortedSetCommand))],
+      await sample(randomStreamCommand),
     ]) {
       await sayAll([['SELECT', '0'], ['FLUSHALL'], ...commands]);
       await check(1);

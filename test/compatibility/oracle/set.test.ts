@@ -3,7 +3,7 @@
  * has small limits, so that its sets go through all encodings. Redis 7.0 has no sets in listpacks and does not
  * need these limits.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { rounds } from '../../rounds';
 import { sortReply } from '../transcripts/reply';
@@ -52,7 +52,7 @@ describe.skipIf(new OracleStage(2).skipped !== null)('Sets', () => {
 
   async function compare(sequences: fc.Arbitrary<Words[]>): Promise<void> {
     await fc.assert(
-      fc.asyncProperty(sequences, async (sequence) => {
+      fc.property(sequences, async (sequence) => {
         const commands = [['FLUSHALL'], ...sequence, ...inspection];
         const [actual, expected] = await Promise.all([play(tested, commands), play(oracle, commands)]);
         expect(actual).toEqual(expected);

@@ -3,7 +3,7 @@
  * small limits, so that it sorts packed and large collections. The order of the results does not depend on the
  * encoding.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { rounds } from '../../rounds';
 import { command, type StageSession } from '../transcripts/session';
@@ -42,7 +42,7 @@ describe.skipIf(new OracleStage(3).skipped !== null)('SORT', () => {
     await limitTo(listLimit, entriesLimit);
     const sequences = fc.array(randomSortCommand, { minLength: 1, maxLength: COMMANDS_PER_RUN_MAX, size: 'max' });
     await fc.assert(
-      fc.asyncProperty(sequences, async (sequence) => {
+      fc.property(sequences, async (sequence) => {
         const commands = [['FLUSHALL'], ...SORT_SETUP, ...sequence, ...SORT_INSPECTION];
         const [actual, expected] = await Promise.all([play(tested, commands), play(oracle, commands)]);
         expect(actual).toEqual(expected);

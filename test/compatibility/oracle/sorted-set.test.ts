@@ -1,7 +1,7 @@
 /**
  * Random commands on sorted sets, sent to our stages and to a real Redis. Replies and final sets must be equal.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { rounds } from '../../rounds';
 import { sortReply } from '../transcripts/reply';
@@ -31,7 +31,7 @@ describe.each(testedStages)('$name', (stage: Stage) => {
         size: 'max',
       });
       await fc.assert(
-        fc.asyncProperty(sequences, async (sequence) => {
+        fc.property(sequences, async (sequence) => {
           const commands = [...SORTED_SET_SETUP, ...sequence, ...SORTED_SET_INSPECTION];
           const [actual, expected] = await Promise.all([
             play(sessions.tested, commands),

@@ -2,7 +2,7 @@
  * Random commands on streams, sent to our stages and to a real Redis. Replies, final streams and their dumps
  * must be equal. The dumps compare entries and nodes, including deleted entries that are still stored.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { rounds } from '../../rounds';
 import { command, type Stage, type StageSession } from '../transcripts/session';
@@ -25,7 +25,7 @@ describe.each(testedStages)('$name', (stage: Stage) => {
     test('are those of Redis', async () => {
       const sequences = fc.array(randomStreamCommand, { minLength: 1, maxLength: COMMANDS_PER_RUN_MAX, size: 'max' });
       await fc.assert(
-        fc.asyncProperty(streamSetup, sequences, async (setup, sequence) => {
+        fc.property(streamSetup, sequences, async (setup, sequence) => {
           const commands = [...setup, ...sequence, ...STREAM_INSPECTION];
           const [actual, expected] = await Promise.all([
             play(sessions.tested, commands),

@@ -1,7 +1,7 @@
 /**
  * Tests of the reply reader of transcripts: every type, input cut at any byte, patterns and sorting.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { readReply, resolvePatterns, sortReply, type ReadReply } from './reply';
 
@@ -34,8 +34,8 @@ test.each(examples)('%j', (wire, text, protocol) => {
   expect(read(wire)).toEqual({ text, next: wire.length, isPush: wire.startsWith('>'), protocol });
 });
 
-test('returns null for an incomplete reply', () => {
-  fc.assert(
+test('returns null for an incomplete reply', async () => {
+  await fc.assert(
     fc.property(fc.constantFrom(...examples), fc.nat(), ([wire], cut) => {
       expect(read(wire.slice(0, cut % wire.length))).toBeNull();
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { splitArguments } from '../../../src/base';
 import { ConfigState } from '../../../src/public/config';
@@ -350,12 +350,12 @@ describe('the commands', () => {
     expect(ClusterView.parse(message[2])).toEqual(session.state.view);
   });
 
-  test('never throw, whatever is typed', () => {
+  test('never throw, whatever is typed', async () => {
     const session = new Session();
     session.transcript(SETUP);
     const names = (session.play('HELP') as [string, string][]).flatMap(([usage]) => usage.split(/[ [\]]+/));
     const words = fc.oneof(fc.constantFrom(...names, '0', '1', '-1', '0-1023', 'FORCE', '__proto__'), fc.string());
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(words, { maxLength: 7 }), (list) => {
         const reply = perform(session.state, list);
         if (reply.kind === 'error') expect(reply.text).toMatch(/^[A-Z]+ [ -~]*$/);

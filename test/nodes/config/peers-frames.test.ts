@@ -1,7 +1,7 @@
 /**
  * Frames, payloads and the handshake between config servers, tested without a connection.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { PeerMessage } from '../../../src/parts/peers';
 import {
@@ -41,8 +41,8 @@ function readAll(
 }
 
 describe('frames', () => {
-  test('are read as they were written, however the stream is split', () => {
-    fc.assert(
+  test('are read as they were written, however the stream is split', async () => {
+    await fc.assert(
       fc.property(fc.array(frame, { maxLength: 6 }), fc.array(fc.nat(), { maxLength: 12 }), (given, cuts) => {
         const stream = Buffer.concat([PREFACE, ...given.map(({ kind, payload }) => encodeFrame(kind, payload))]);
         const at = [0, ...cuts.map((cut) => cut % (stream.length + 1)), stream.length].sort((a, b) => a - b);
@@ -126,13 +126,13 @@ describe('payloads', () => {
     expect(() => decodePayload(kind, Buffer.from(text))).toThrow(expect.objectContaining({ code: 'BAD_MESSAGE' }));
   });
 
-  test('of random bytes are a message or a BAD_MESSAGE', () => {
+  test('of random bytes are a message or a BAD_MESSAGE', async () => {
     const kinds = fc.constantFrom('raft', 'opinions', 'request', 'answer');
     const bytes = fc.oneof(
       fc.uint8Array({ maxLength: 80 }),
       fc.json().map((text) => new Uint8Array(Buffer.from(text))),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(kinds, bytes, (kind, payload) => {
         try {
           expect(decodePayload(kind as PeerMessage['kind'], payload).kind).toBe(kind);

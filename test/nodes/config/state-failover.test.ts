@@ -1,7 +1,7 @@
 /**
  * The guards of changes of master, and the invariants of the state under random commands.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, describe, expect, test } from 'vitest';
 import { setFailpoint } from '../../../src/base/failpoints';
 import { ALL_GROUPS } from '../../../src/nodes/config/state/state-parts';
@@ -221,8 +221,8 @@ const commands: fc.Arbitrary<ConfigCommand> = fc.oneof(
   fc.record({ does: fc.constant('remove-config' as const), id: small }),
 );
 
-test('random commands: each change has one version and one event, and the parts of the state stay consistent', () => {
-  fc.assert(
+test('random commands: each change has one version and one event, and the parts of the state stay consistent', async () => {
+  await fc.assert(
     fc.property(fc.array(commands, { maxLength: 60 }), (list) => {
       let state = ConfigState.empty;
       for (const command of list) {

@@ -2,7 +2,7 @@
  * The queue of a mirror returns each name or reports it as dropped, whatever its disk does.
  */
 import { readdirSync, writeFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { realFiles } from '../../../src/base';
 import { keyNameOf } from '../../../src/nodes/mirror/key-name';
@@ -23,8 +23,8 @@ function makeQueue(directory = folder, diskBytesMax = Infinity) {
   return { drops, queue };
 }
 
-test('each name is returned after its last change, and the oldest time is never too late', () => {
-  fc.assert(
+test('each name is returned after its last change, and the oldest time is never too late', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.option(fc.uint8Array({ maxLength: 2 }), { freq: 8 }), { size: 'medium' }), (steps) => {
       const { drops, queue } = makeQueue();
       const pending = new Map<string, number>();

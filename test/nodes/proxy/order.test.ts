@@ -2,7 +2,7 @@
  * Tests the most important promise: each client gets the replies to its own commands, each once and in order, as from
  * a single server, whatever the delays in the network.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { Client } from '../../../src/net';
 import { rounds } from '../../rounds';
@@ -66,7 +66,7 @@ const bursts = fc.array(fc.array(command, { minLength: 1, maxLength: 30 }), { mi
 
 test('several clients of three slow servers get the same replies as alone on one server', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.integer(), fc.array(bursts, { minLength: 1, maxLength: 4 }), async (seed, scripts) => {
+    fc.property(fc.integer(), fc.array(bursts, { minLength: 1, maxLength: 4 }), async (seed, scripts) => {
       const cluster = new TestCluster({ seed });
       const model = new Model();
       const played = await Promise.all(
@@ -91,7 +91,7 @@ test('replies that are merged from all servers are in order too', async () => {
     maxLength: 60,
   });
   await fc.assert(
-    fc.asyncProperty(fc.integer(), mixed, async (seed, script) => {
+    fc.property(fc.integer(), mixed, async (seed, script) => {
       const cluster = new TestCluster({ seed });
       const model = new Model();
       const commands = [script.map((make) => make('c:'))];
@@ -105,7 +105,7 @@ test('replies that are merged from all servers are in order too', async () => {
 
 test('the replies of a client that disconnects reach no other client', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.integer(), fc.array(fc.boolean(), { minLength: 4, maxLength: 30 }), async (seed, leaves) => {
+    fc.property(fc.integer(), fc.array(fc.boolean(), { minLength: 4, maxLength: 30 }), async (seed, leaves) => {
       const cluster = new TestCluster({ seed });
       const stayed: { text: string; wanted: string; client: { text: string } }[] = [];
       for (const [i, isLeaving] of leaves.entries()) {

@@ -2,7 +2,7 @@
  * Tests that commands wait in the proxy while a master changes: clients see a delay and no error, and the order is
  * kept.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { rounds } from '../../rounds';
 import { LOWER, FakeCluster, UPPER, withFailpoint } from './fake-cluster';
@@ -131,10 +131,10 @@ test('commands wait no longer and take no more memory than allowed; later comman
   expect(cluster.ask(first, GET)).toBe('+b\r\n');
 });
 
-test('a pipeline that is cut anywhere and parked anywhere keeps its order', () => {
+test('a pipeline that is cut anywhere and parked anywhere keeps its order', async () => {
   const piece = fc.constantFrom(GET, GET_UPPER, 'PING\r\n', `*2\r\n$3\r\nGET\r\n$${LOWER.length}\r\n${LOWER}\r\n`);
   const cuts = fc.array(fc.tuple(fc.nat(60), fc.constantFrom('send', 'hold', 'serve')), { maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(piece, { minLength: 1, maxLength: 20 }), cuts, (pieces, steps) => {
       const cluster = servingCluster();
       const client = cluster.client();

@@ -5,7 +5,7 @@
  * transactions. One client may block. The clock jumps, so that keys expire. A second node, with another random seed
  * and other packing limits, replays the journal, at once or a year later. Both nodes must have the same data.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Random } from '../../../src/base';
 import { commands } from '../../../src/commands';
@@ -138,8 +138,8 @@ function live(seed: number, count: number): { leader: JournaledNode; client: Dir
 test.each([
   ['at once', 0],
   ['a year later', YEAR_MS],
-])('a node that replays the journal %s has an equal keyspace', (_, laterMs) => {
-  fc.assert(
+])('a node that replays the journal %s has an equal keyspace', async (_, laterMs) => {
+  await fc.assert(
     fc.property(fc.noShrink(fc.nat()), (seed) => {
       const { leader, client } = live(seed, SENTENCES);
       const follower = replayed(leader.taken(), laterMs + leader.nowMs - 1_700_000_000_000);

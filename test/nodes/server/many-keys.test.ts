@@ -2,7 +2,7 @@
  * Commands with many keys fetch them in groups. In pipelines, with repeated and expired keys, and while tables grow and
  * shrink, they have the results of a Map.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { encodeCommand } from '../../../src/resp';
 import { rounds } from '../../rounds';
@@ -51,9 +51,9 @@ class Model {
   }
 }
 
-test('commands with many keys agree with a Map', () => {
+test('commands with many keys agree with a Map', async () => {
   const pipelines = fc.array(fc.array(command, { minLength: 1, maxLength: 20 }), { maxLength: 20, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(pipelines, (all) => {
       const [server, model] = [new JournaledNode(), new Model()];
       const client = server.client();

@@ -2,7 +2,7 @@
  * In a large keyspace, the commands of a pipeline use what was fetched for them before the first one ran. They must get
  * the same replies as commands that come one at a time, whatever the earlier ones have changed.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { startServer } from '../../../src/public';
 import { realTimers } from '../../../src/base';
@@ -70,7 +70,7 @@ test('a pipeline gets the replies of single commands', async () => {
   const pipeline = fc.oneof(
     ...[...FAMILIES, FAMILIES.flat()].map((family) => fc.array(commandOf(family), { minLength: 10, maxLength: 40 })),
   );
-  for (const commands of fc.sample(pipeline, 250)) {
+  for (const commands of await fc.sample(pipeline, { numRuns: 250 })) {
     const expected: unknown[] = [];
     for (const words of commands) expected.push(await singly(words));
     expect(await Promise.all(commands.map(together)), JSON.stringify(commands)).toEqual(expected);

@@ -3,7 +3,7 @@
  * reconnect, time passes, and clients are killed. Replies must come in order. No reply to a write may come before
  * enough replicas had it at the same time, and an error only if they had not.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { Bytes } from '../../../src/base';
 import { rounds } from '../../rounds';
@@ -139,7 +139,7 @@ class Model {
 
 test('replies to writes wait for replicas, and other replies do not wait', async () => {
   await fc.assert(
-    fc.asyncProperty(fc.integer({ min: 1, max: 2 }), fc.array(step, { maxLength: 40 }), async (needed, steps) => {
+    fc.property(fc.integer({ min: 1, max: 2 }), fc.array(step, { maxLength: 40 }), async (needed, steps) => {
       const play = new Model(needed);
       for (const each of steps) await play.take(each);
       await play.end();

@@ -2,7 +2,7 @@
  * StreamApplier: a stream of units has the same effect, and is relayed byte by byte, however its bytes are divided and
  * however often the connection is lost.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { encodeCommand } from '../../../src/resp';
 import { StreamApplier } from '../../../src/nodes/server/replication/stream-applier';
@@ -48,8 +48,8 @@ function bytesOf(unit: readonly (readonly string[])[]): Buffer {
 }
 
 describe('applying a stream', () => {
-  it('applies and relays whole units, however the bytes are divided and whenever the connection is lost', () => {
-    fc.assert(
+  it('applies and relays whole units, however the bytes are divided and whenever the connection is lost', async () => {
+    await fc.assert(
       fc.property(fc.array(units, { maxLength: 30 }), fc.array(fc.nat(), { maxLength: 20 }), (stream, cuts) => {
         const bytes = Buffer.concat(stream.map(bytesOf));
         const ends = stream.map((_, i) => Buffer.concat(stream.slice(0, i + 1).map(bytesOf)).length);
@@ -120,8 +120,8 @@ describe('applying a stream', () => {
     expect(applying.received(bytes, 0, bytes.length)).toBe(false);
   });
 
-  it('never throws, whatever it receives', () => {
-    fc.assert(
+  it('never throws, whatever it receives', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.oneof(fc.uint8Array({ maxLength: 40 }), units.map(bytesOf)), { maxLength: 10 }),
         (parts) => {

@@ -3,14 +3,14 @@
  */
 import { readdirSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import type TypeScript from 'typescript';
+import type TypeScript from '@typescript/typescript6';
 import { isInternal, publicMembersOf, ts } from '../../../scripts/internal-members.mjs';
 
 const folder = resolve(import.meta.dirname, '../../../src/public');
 const paths = readdirSync(folder, { recursive: true, encoding: 'utf8' })
   .filter((name) => name.endsWith('.ts'))
   .map((name) => resolve(folder, name));
-const program = ts.createProgram(paths, { strict: true, lib: ['lib.es2022.d.ts'], types: [] });
+const program = ts.createProgram(paths, { strict: true, lib: ['lib.esnext.d.ts'], types: [] });
 
 export const checker = program.getTypeChecker();
 

@@ -1,7 +1,7 @@
 /**
  * Whatever a document contains, it stays text: in HTML, in a spreadsheet and on a terminal.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { documentText } from '../../../src/programs/ctl/platform/export';
 import { csvOf, csvOfTable, htmlOf, printable, tableOf, type Document, type Unit } from '../../../src/parts/documents';
@@ -48,11 +48,11 @@ function cellsOf(csv: string, separator: string): string[] {
   return [...csv.slice(1).matchAll(cell)].map(([, quoted = '', rest]) => quoted.replaceAll('""', '"') + rest);
 }
 
-test('any text leaves the tags of the HTML as they are, and reads back as itself', () => {
+test('any text leaves the tags of the HTML as they are, and reads back as itself', async () => {
   const partsOf = (text: string): string[] => htmlOf(filledWith(text)).split(/(<[^>]*>)/);
   const plain = partsOf('TEXT');
   const decoded = (part: string): string => part.replace(/&#(\d+);/g, (_, code) => String.fromCharCode(Number(code)));
-  fc.assert(
+  await fc.assert(
     fc.property(TEXT, (text) => {
       const parts = partsOf(text);
       expect(parts.map(decoded)).toEqual(plain.map((part) => (part === 'TEXT' ? printable(text) : part)));
@@ -61,8 +61,8 @@ test('any text leaves the tags of the HTML as they are, and reads back as itself
   );
 });
 
-test('a bar is between 0 and 100 %, whatever the cells are', () => {
-  fc.assert(
+test('a bar is between 0 and 100 %, whatever the cells are', async () => {
+  await fc.assert(
     fc.property(DOCUMENT, (document) => {
       expect(htmlOf(document)).not.toMatch(/<i style="--share: (?!(100|\d\d?)%)/);
     }),
@@ -72,8 +72,8 @@ test('a bar is between 0 and 100 %, whatever the cells are', () => {
   expect(html.match(/(?<=--share: )\d+/g)).toEqual(['25', '100', '0', '0']);
 });
 
-test.each([',', ';', '\t'])('no cell of CSV that is split at %j starts a formula', (separator) => {
-  fc.assert(
+test.each([',', ';', '\t'])('no cell of CSV that is split at %j starts a formula', async (separator) => {
+  await fc.assert(
     fc.property(DOCUMENT, (document) => {
       const csv = csvOf(document);
       const cells = [
@@ -103,9 +103,9 @@ test('CSV has exact numbers, units in the headings, and nothing for what is not 
   ]);
 });
 
-test('the text for a terminal has no control character but its own line ends', () => {
+test('the text for a terminal has no control character but its own line ends', async () => {
   const lines = documentText(filledWith('a')).split('\n').length;
-  fc.assert(
+  await fc.assert(
     fc.property(TEXT, (text) => {
       expect(documentText(filledWith(`a${text}`)).match(/\p{Cc}/gu)).toEqual(Array<string>(lines - 1).fill('\n'));
     }),

@@ -1,9 +1,9 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Histogram } from '../../../src/parts/metrics';
 
-test('a duration is in the first bucket whose upper bound it does not exceed', () => {
-  fc.assert(
+test('a duration is in the first bucket whose upper bound it does not exceed', async () => {
+  await fc.assert(
     fc.property(fc.double({ min: -3.9, max: 31.8, noNaN: true }), (exponent) => {
       const histogram = new Histogram();
       histogram.counts[Histogram.bucketOf(2 ** exponent)]++;

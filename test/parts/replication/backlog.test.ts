@@ -1,7 +1,7 @@
 /**
  * Compares the backlog with the simplest implementation: all bytes of the stream.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Backlog } from '../../../src/parts/replication/backlog';
 import { rounds } from '../../rounds';
@@ -24,12 +24,12 @@ function bytesAt(offset: number, count: number): Buffer {
 }
 
 describe('a backlog', () => {
-  it('keeps the last bytes up to its size, and everything that a replica still needs', () => {
+  it('keeps the last bytes up to its size, and everything that a replica still needs', async () => {
     const operation = fc.oneof(
       fc.record({ write: fc.integer({ min: 0, max: 60_000 }) }),
       fc.record({ need: fc.double({ min: 0, max: 1, noNaN: true }) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 10 ** 9 }), fc.array(operation, { maxLength: 20 }), (start, operations) => {
         const bytesMax = 64 * 1024;
         let needed = Infinity;

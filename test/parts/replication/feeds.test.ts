@@ -2,7 +2,7 @@
  * Tests Feeds with simulated connections. In whatever order data are committed, pinged, sent and acknowledged,
  * each online replica must get exactly the stream from its offset on.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { Random, realWorld } from '../../../src/base';
 import { encodeCommand } from '../../../src/resp';
@@ -111,7 +111,7 @@ function beginAsMaster(): void {
 }
 
 describe('the stream', () => {
-  it('reaches every online replica byte for byte, in any order of operations', () => {
+  it('reaches every online replica byte for byte, in any order of operations', async () => {
     const operation = fc.oneof(
       fc.record({ change: fc.integer({ min: 1, max: 30_000 }) }),
       fc.record({ change: fc.integer({ min: 1, max: 50 }) }),
@@ -120,7 +120,7 @@ describe('the stream', () => {
       fc.record({ leave: fc.nat(3) }),
       fc.record({ acknowledge: fc.nat(3) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { minLength: 1, maxLength: 80 }), (operations) => {
         feeds.dropAll();
         feeds.startOver(journal.offset);

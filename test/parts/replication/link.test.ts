@@ -1,7 +1,7 @@
 /**
  * The state machines of a replica's link: the handshake, the end of a snapshot, and arbitrary input.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { asBuffer, realWorld } from '../../../src/base';
 import { memoryPair, type Connection } from '../../../src/net';
@@ -104,37 +104,40 @@ const payloads = fc
   .filter((payload) => Buffer.concat([payload, Buffer.from(MARK)]).indexOf(MARK) === payload.length);
 
 describe('a transfer', () => {
-  it.each(['EOF:' + MARK, 'counted'])('separates the snapshot from the stream, in pieces of any size (%s)', (kind) => {
-    fc.assert(
-      fc.property(
-        payloads,
-        fc.uint8Array({ maxLength: 100 }),
-        fc.array(fc.nat(), { maxLength: 30 }),
-        (payload, behind, cuts) => {
-          const isCounted = kind === 'counted';
-          const transfer = Transfer.of(isCounted ? `$${payload.length}` : `$${kind}`)!;
-          const stream = Buffer.concat([payload, isCounted ? Buffer.alloc(0) : Buffer.from(MARK), behind]);
-          const taken: Buffer[] = [];
-          const rest: Buffer[] = [];
-          transfer.receive(stream, 0, 0, () => undefined);
-          for (const piece of pieces(stream, cuts)) {
-            let at = 0;
-            if (!transfer.isWhole) {
-              at = transfer.receive(piece, 0, piece.length, (buffer, from, to) =>
-                taken.push(Buffer.from(buffer.subarray(from, to))),
-              );
+  it.each(['EOF:' + MARK, 'counted'])(
+    'separates the snapshot from the stream, in pieces of any size (%s)',
+    async (kind) => {
+      await fc.assert(
+        fc.property(
+          payloads,
+          fc.uint8Array({ maxLength: 100 }),
+          fc.array(fc.nat(), { maxLength: 30 }),
+          (payload, behind, cuts) => {
+            const isCounted = kind === 'counted';
+            const transfer = Transfer.of(isCounted ? `$${payload.length}` : `$${kind}`)!;
+            const stream = Buffer.concat([payload, isCounted ? Buffer.alloc(0) : Buffer.from(MARK), behind]);
+            const taken: Buffer[] = [];
+            const rest: Buffer[] = [];
+            transfer.receive(stream, 0, 0, () => undefined);
+            for (const piece of pieces(stream, cuts)) {
+              let at = 0;
+              if (!transfer.isWhole) {
+                at = transfer.receive(piece, 0, piece.length, (buffer, from, to) =>
+                  taken.push(Buffer.from(buffer.subarray(from, to))),
+                );
+              }
+              rest.push(piece.subarray(at));
             }
-            rest.push(piece.subarray(at));
-          }
-          expect(transfer.isWhole).toBe(true);
-          expect(Buffer.concat(taken).equals(payload)).toBe(true);
-          expect(transfer.receivedBytes).toBe(payload.length);
-          expect(Buffer.concat(rest).equals(Buffer.from(behind))).toBe(true);
-        },
-      ),
-      { numRuns: 500 },
-    );
-  });
+            expect(transfer.isWhole).toBe(true);
+            expect(Buffer.concat(taken).equals(payload)).toBe(true);
+            expect(transfer.receivedBytes).toBe(payload.length);
+            expect(Buffer.concat(rest).equals(Buffer.from(behind))).toBe(true);
+          },
+        ),
+        { numRuns: 500 },
+      );
+    },
+  );
 
   it.each(['$', '$-1', '$12x', '$EOF:', `$EOF:${MARK}0`, '+OK', ''])('refuses %j as the start of a snapshot', (line) =>
     expect(Transfer.of(line)).toBe(null),
@@ -304,7 +307,7 @@ describe('the link', () => {
       { maxLength: 20 },
     );
     await fc.assert(
-      fc.asyncProperty(said, fc.array(fc.nat(), { maxLength: 10 }), async (parts, cuts) => {
+      fc.property(said, fc.array(fc.nat(), { maxLength: 10 }), async (parts, cuts) => {
         const stage = new TestLink();
         stage.link.start({ host: 'h', port: 1 });
         await stage.settle();

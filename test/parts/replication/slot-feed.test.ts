@@ -2,7 +2,7 @@
  * The slot feed. At equal offsets, the receiver must have the same data in the copied slots as their owner, and
  * its other slots must be unchanged.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Random } from '../../../src/base';
 import { commands } from '../../../src/commands';
@@ -143,8 +143,8 @@ class Trial {
   }
 }
 
-test('after any commands, the receiver has equal data at equal offsets, and its other slots are unchanged', () => {
-  fc.assert(
+test('after any commands, the receiver has equal data at equal offsets, and its other slots are unchanged', async () => {
+  await fc.assert(
     fc.property(fc.noShrink(fc.nat()), (seed) => {
       const trial = new Trial(seed);
       for (let i = 0; i < SENTENCES / 3; i++) trial.disturb();

@@ -43,13 +43,13 @@ interface Renewal {
  * Checks that the holder never acts for longer than the leader assumes: until `leaseMs` after the sending of a
  * renewal.
  */
-function neverOutlastsItsGrants(): void {
+async function neverOutlastsItsGrants(): Promise<void> {
   const renewal = fc.record({
     sentMs: fc.nat(5000),
     delayMs: fc.nat(3000),
     leaseMs: fc.integer({ min: 1, max: 1000 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(renewal, { minLength: 1 }), fc.nat(10_000), (renewals: Renewal[], atMs) => {
       const lease = new Lease();
       const arriving = renewals
@@ -67,8 +67,8 @@ function neverOutlastsItsGrants(): void {
 describe('with any order and delay of the answers', () => {
   test('the holder acts exactly as long as its renewals grant', neverOutlastsItsGrants);
 
-  test('a holder that counts from the answer would be found', () => {
+  test('a holder that counts from the answer would be found', async () => {
     setFailpoint('lease-counted-from-reply');
-    expect(neverOutlastsItsGrants).toThrow('Property failed');
+    await expect(neverOutlastsItsGrants()).rejects.toThrow('Property failed');
   });
 });

@@ -1,7 +1,7 @@
 /**
  * Finding and viewing keys, through a real proxy in front of three data nodes in this process.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import * as v from 'valibot';
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest';
 import type { FoundKeys, KeyDescription } from '../../../src/platform/admin';
@@ -29,7 +29,7 @@ afterAll(() => client.close().then(() => cluster.stop()));
 const say = (line: string) => client.command(...line.split(' '));
 const numbers = (count: number): number[] => Array.from({ length: count }, (_, i) => i);
 
-test('each name has a text that survives a form, and gives its bytes back', () => {
+test('each name has a text that survives a form, and gives its bytes back', async () => {
   const piece = fc.oneof(
     fc.uint8Array({ maxLength: 4 }),
     fc.constantFrom(' ', '…', '""', '\\', 'x41', '*', '名', '\ufeff').map((text) => Buffer.from(text)),
@@ -40,7 +40,7 @@ test('each name has a text that survives a form, and gives its bytes back', () =
     expect(text).not.toMatch(/\p{C}|…$/u);
     expect(nameOf(text.trim())).toEqual(name);
   });
-  fc.assert(property, { numRuns: 300 });
+  await fc.assert(property, { numRuns: 300 });
   expect(['', 'App\\User', 'a\\', '\\xf'].filter((text) => v.is(KEY_TEXT, text))).toEqual([]);
 });
 
@@ -219,7 +219,7 @@ describe('the view of a value', () => {
     const elements = numbers(5000).map((i) => element.replace('#', `<${i}>`));
     await Promise.all(numbers(500).map((i) => say(`${command} ${elements.slice(10 * i, 10 * i + 10).join(' ')}`)));
     const reached = async (page: Partial<WantedPage>) =>
-      (await pagesOf(page)).flatMap(({ rows }) => rows.map((row) => row.find((cell) => cell.startsWith('<')))).sort();
+      (await pagesOf(page)).flatMap(({ rows }) => rows.map((row) => row.find((cell) => cell.startsWith('<'))!)).sort();
     expect(await reached({ count: 333 })).toEqual(
       numbers(5000)
         .map((i) => `<${i}>`)

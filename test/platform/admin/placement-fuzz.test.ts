@@ -1,7 +1,7 @@
 /**
  * The planner on random small inventories, compared with brute force.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { place, type PlacementHost, type PlacementRequest } from '../../../src/platform/admin/placement';
 import { IS_FULL_RUN, rounds } from '../../rounds';
@@ -83,7 +83,7 @@ const anyRequest = fc
     return request(inventory, wanted, { placed: having('placed'), leaving: having('leaving'), avoid });
   });
 
-test('there is a plan exactly if brute force finds one; plans, alternates and hints are valid', () => {
+test('there is a plan exactly if brute force finds one; plans, alternates and hints are valid', async () => {
   const seen = { plans: 0, refusals: 0, hints: new Set<string>() };
   const check = (asked: PlacementRequest): void => {
     const result = place(asked);
@@ -116,7 +116,7 @@ test('there is a plan exactly if brute force finds one; plans, alternates and hi
     expect(place({ ...asked, hosts: [...asked.hosts].reverse() })).toEqual(result);
     seen.plans++;
   };
-  fc.assert(fc.property(anyRequest, check), { numRuns: RUNS });
+  await fc.assert(fc.property(anyRequest, check), { numRuns: RUNS });
   expect(Math.min(seen.plans, seen.refusals)).toBeGreaterThan(RUNS / 10);
   // The rarest kind of hint needs all rounds to appear.
   if (IS_FULL_RUN) expect([...seen.hints].sort()).toEqual(['add', 'free', 'lower', 'uncordon']);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RecordLog } from '../../../src/platform/admin/record-log';
 import { Store, Table } from '../../../src/platform/admin/store';
@@ -18,7 +18,7 @@ function commit(store: Store, n: number, filler = ''): void {
 test.each([
   ['small commits', 'x\n'.repeat(400), rounds(20, 100)],
   ['commits that make it rewrite the file', 'x'.repeat(1_100_000), rounds(4, 20)],
-])('after a power loss during %s, the last one is there whole or not at all', (_, filler, numRuns) => {
+])('after a power loss during %s, the last one is there whole or not at all', async (_, filler, numRuns) => {
   const property = fc.property(fc.integer({ min: 1, max: 20 }), fc.integer(), (operations, seed) => {
     const random = new Random(seed);
     const disk = new SimulatedDisk(random, { isHarsh: true });
@@ -35,7 +35,7 @@ test.each([
     commit(store, 1000);
     expect(open(after.crash(random, 'power')).get(NUMBERS, 'a')?.n).toBe(1000);
   });
-  fc.assert(property, { numRuns });
+  await fc.assert(property, { numRuns });
 });
 
 test('damage before the last line is refused, with its place', () => {

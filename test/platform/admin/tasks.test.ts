@@ -1,7 +1,7 @@
 /**
  * The pure parts of a task: its state machine, and the nodes and steps of a change.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { nodesOf, type ClusterSpec, type NodeRecord } from '../../../src/platform/admin/clusters/records';
 import { DEFAULT_SPEC } from '../../../src/platform/admin/clusters/spec';
@@ -11,12 +11,12 @@ import { groupsOf, shapeOf, type NewNode } from '../../../src/platform/admin/pla
 import { advance, isOpen, nextStepOf, whyNot, type Task } from '../../../src/platform/admin/tasks/machine';
 import { rounds } from '../../rounds';
 
-test('under any failures and requests, steps run in order and once, and are undone in reverse', () => {
+test('under any failures and requests, steps run in order and once, and are undone in reverse', async () => {
   const reversibilities = fc.array(fc.constantFrom('free', 'free', 'free', 'costly', 'final'), { maxLength: 6 });
   const happenings = fc.array(fc.constantFrom('works', 'works', 'fails', 'crash', 'cancelled', 'retried'), {
     maxLength: 30,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(reversibilities, happenings, (kinds, script) => {
       const steps = kinds.map(
         (reversibility) => ({ state: 'pending', reversibility, beganAtMs: 0, endedAtMs: 0 }) as const,
@@ -65,8 +65,8 @@ const recordOf = (node: NewNode): NodeRecord => ({
   port: 0,
 });
 
-test('the steps lead from any cluster to any spec, and no group or kind ever has too few nodes', () => {
-  fc.assert(
+test('the steps lead from any cluster to any spec, and no group or kind ever has too few nodes', async () => {
+  await fc.assert(
     fc.property(specs, specs, fc.array(fc.nat(), { maxLength: 3 }), (before, spec, picks) => {
       const first = shapeOf(NO_NODES, before, { masters: [], moving: [], down: [] }).wanted;
       const nodes = first.map(recordOf);

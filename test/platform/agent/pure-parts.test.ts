@@ -1,7 +1,7 @@
 /**
  * The decisions of the agent that need no process.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { agentSettings, type AgentCommand, type NodeSpec } from '../../../src/platform/agent';
 import { restartDelayMs, isCrashLoop, withEnd } from '../../../src/platform/agent/supervised-node';
@@ -33,8 +33,8 @@ describe('back-off', () => {
 });
 
 describe('settings of a node', () => {
-  test('any words stay words of their directive', () => {
-    fc.assert(
+  test('any words stay words of their directive', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.string({ unit: 'binary' }), { minLength: 1 }), (words) => {
         const lines = configurationText({ ...spec, settings: { name: words } }, '::1', '/a b').split('\n');
         const parsed = lines.slice(1, -1).map((line) => splitArguments(Buffer.from(line))!.map(String));

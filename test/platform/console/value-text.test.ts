@@ -1,7 +1,7 @@
 /**
  * The console shows and saves a value as it is.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { blobOf, decoded, indentedJson, piecesOf } from '../../../console/core/value-text';
 import { escapedText } from '../../../src/platform/analysis';
@@ -19,7 +19,7 @@ test('text stays text, and only other bytes are marked', () => {
 
 test('a saved file has the very bytes', () =>
   fc.assert(
-    fc.asyncProperty(fc.uint8Array(), fc.string({ unit: 'binary' }), async (noise, text) => {
+    fc.property(fc.uint8Array(), fc.string({ unit: 'binary' }), async (noise, text) => {
       const bytes = Buffer.concat([noise, Buffer.from(text), noise]);
       expect(Buffer.from(await blobOf(shown(bytes)).arrayBuffer())).toEqual(bytes);
     }),

@@ -21,7 +21,7 @@ let endCluster: () => Promise<void>;
 const opened: Redis[] = [];
 
 beforeAll(async () => {
-  await build();
+  build();
   const limits = ['server', 'proxy'].flatMap((daemon) => [`--${daemon}`, 'maxclients', String(MAX_CLIENTS)]);
   await new Promise<void>((started, failed) => {
     const keep = (machines: Machine[]): Promise<void> =>

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { GIB, MIB } from '../../../src/base';
 import { capacityAdvice, capacityOf, orLighten, whyShapeFails } from '../../../src/operations/machines/capacity';
@@ -71,13 +71,13 @@ const placesOf = ({ members }: Layout, group: number): string[] =>
   members.filter((each) => each.group === group).map(({ host }) => host);
 const countOn = ({ members }: Layout, name: string): number => members.filter(({ host }) => host === name).length;
 
-test('added machines get their share, while no group lacks a copy or has two on one machine', () => {
+test('added machines get their share, while no group lacks a copy or has two on one machine', async () => {
   const sizes = fc.record({
     groups: fc.integer({ min: 1, max: 8 }),
     replicas: fc.integer({ min: 0, max: 2 }),
     count: fc.integer({ min: 3, max: 8 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, ({ count, groups, replicas }) => {
       const founded = settle(layoutOf('abc', [], { groups, replicas }));
       const hosts = 'abcdefgh'.slice(0, count).split('');
@@ -95,9 +95,9 @@ test('added machines get their share, while no group lacks a copy or has two on 
   );
 });
 
-test('with any zones and sizes, the moves end, and take no zone and no memory from the tightest group', () => {
+test('with any zones and sizes, the moves end, and take no zone and no memory from the tightest group', async () => {
   const machine = fc.record({ zone: fc.constantFrom('x', 'y', 'z'), gib: fc.integer({ min: 2, max: 32 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(machine, { minLength: 4, maxLength: 8 }), fc.integer({ min: 1, max: 6 }), (all, groups) => {
       const hosts = all.map(({ gib, zone }, i) => hostOf('abcdefgh'[i], { zone, dataBytes: gib * GIB }));
       const founded = settle(layoutOf('', [], { groups, hosts: hosts.slice(0, 3) }));

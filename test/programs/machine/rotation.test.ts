@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { acceptedOf, fingerprintOf, type Keys } from '../../../src/programs/machine/credentials';
 import { nextKeys } from '../../../src/programs/machine/rotation';
@@ -8,9 +8,9 @@ const KEYS = ['aa', 'bb', 'cc'];
 const NAMES = new Map(KEYS.map((key) => [key, fingerprintOf(key)]));
 const nameOf = (key: string): string => NAMES.get(key)!;
 
-test('however the files are changed, each machine accepts what the others use, and all end with the last secret', () => {
+test('however the files are changed, each machine accepts what the others use, and all end with the last secret', async () => {
   const event = fc.record({ host: fc.nat(2), file: fc.option(fc.constantFrom(...KEYS), { freq: 2 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(event, { maxLength: 80, size: 'max' }), fc.constantFrom(...KEYS), (events, last) => {
       const keys: Keys[] = HOSTS.map(() => ({ used: KEYS[0], other: null }));
       const files = HOSTS.map(() => KEYS[0]);

@@ -2,7 +2,7 @@
  * Files that were truncated, overwritten or combined, or that have wrong lengths, are either refused or
  * loaded up to a valid point.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { rounds } from '../../rounds';
 import { fileOf, load, resp, type Outcome } from './files';
@@ -22,9 +22,9 @@ function expectPrefix({ commands, refusal }: Outcome, all: readonly string[]): v
   else expect(commands).toEqual([]);
 }
 
-test('a file that was truncated and partly overwritten yields complete batches from its start, or nothing', () => {
+test('a file that was truncated and partly overwritten yields complete batches from its start, or nothing', async () => {
   const patch = fc.record({ at: fc.nat(600), bytes: fc.uint8Array({ minLength: 1, maxLength: 30 }) });
-  fc.assert(
+  await fc.assert(
     fc.property(batches, fc.array(patch, { maxLength: 3 }), fc.nat(700), (content, patches, size) => {
       const file = fileOf(content);
       const all = content.flatMap(({ commands }) => commands);
@@ -45,9 +45,9 @@ test('a file that was truncated and partly overwritten yields complete batches f
   );
 });
 
-test('pieces of files in any order are loaded or refused', () => {
+test('pieces of files in any order are loaded or refused', async () => {
   const piece = fc.tuple(fc.nat(600), fc.nat(200));
-  fc.assert(
+  await fc.assert(
     fc.property(batches, batches, fc.array(piece, { maxLength: 8 }), (left, right, pieces) => {
       const source = Buffer.concat([
         fileOf(left),
@@ -62,8 +62,8 @@ test('pieces of files in any order are loaded or refused', () => {
   );
 });
 
-test('a batch that is repeated or moved is not executed', () => {
-  fc.assert(
+test('a batch that is repeated or moved is not executed', async () => {
+  await fc.assert(
     fc.property(batches, fc.nat(5), (content, chosen) => {
       const index = chosen % content.length;
       const start = fileOf(content.slice(0, index)).length;
@@ -84,7 +84,7 @@ test('a batch that is repeated or moved is not executed', () => {
   );
 });
 
-test('lengths beyond the end of the file allocate no memory', () => {
+test('lengths beyond the end of the file allocate no memory', async () => {
   const length = fc.constantFrom(
     '2147483647',
     '2147483648',
@@ -94,7 +94,7 @@ test('lengths beyond the end of the file allocate no memory', () => {
     '536870912',
   );
   const filler = fc.string({ maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(length, filler, fc.boolean(), (digits, text, isCount) => {
       const lie = isCount ? `*${digits}\r\n$1\r\na\r\n${text}` : `*2\r\n$${digits}\r\n${text}`;
       const before = process.memoryUsage().arrayBuffers;

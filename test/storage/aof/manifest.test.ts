@@ -1,7 +1,7 @@
 /**
  * Manifests: what is accepted, and that everything is refused that Redis refuses.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CacheError } from '../../../src/base';
 import { EMPTY_MANIFEST, formatManifest, parseManifest, type Manifest } from '../../../src/storage/aof/manifest';
@@ -31,10 +31,10 @@ test('a manifest has the format of Redis, except for its last line', () => {
   expect(parse(formatManifest(EMPTY_MANIFEST))).toEqual(EMPTY_MANIFEST);
 });
 
-test('names with any characters are preserved', () => {
+test('names with any characters are preserved', async () => {
   const unit = fc.constantFrom('a', '.', 'b', ' ', '0', '"', "'", '#', '\n', '\r', '\x07', '\x7f', 'é', '漢', '😀');
   const name = fc.string({ unit, minLength: 1, maxLength: 40 }).filter((text) => !/^\.\.?$/.test(text));
-  fc.assert(
+  await fc.assert(
     fc.property(name, fc.integer({ min: 1 }), (text, sequence) => {
       const manifest = { ...EMPTY_MANIFEST, base: entry(text, sequence) };
       expect(parse(formatManifest(manifest))).toEqual(manifest);
@@ -93,9 +93,9 @@ test('a flipped bit is refused or changes nothing', () => {
   }
 });
 
-test('randomly edited manifests are accepted or refused', () => {
+test('randomly edited manifests are accepted or refused', async () => {
   const text = Buffer.from(formatManifest(FULL));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(text.length - 1), fc.nat(20), fc.uint8Array({ maxLength: 20 }), (at, count, bytes) => {
       const edited = Buffer.concat([text.subarray(0, at), bytes, text.subarray(at + count)]);
       try {

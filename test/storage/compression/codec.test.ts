@@ -1,5 +1,5 @@
 /** The codec gives each value back, whatever its dictionary has or learns later. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sum } from '../../../src/base';
 import { compress, decompress, VALUE_BYTES_MAX } from '../../../src/storage/compression/codec';
@@ -42,12 +42,12 @@ function roundTrip(texts: readonly string[], dictionary: Dictionary, takesSample
 const trainable = (): Dictionary => Object.assign(new Dictionary(), { vocabulary: new Vocabulary() });
 const many = (count: number, make: (i: number) => string): string[] => Array.from({ length: count }, (_, i) => make(i));
 
-test('random values come back, also from a dictionary that has grown and was closed', () => {
+test('random values come back, also from a dictionary that has grown and was closed', async () => {
   const texts = fc.array(value, { minLength: 1, maxLength: 8 });
   const property = fc.property(texts, fc.boolean(), fc.boolean(), (all, isTrainable, takesSamples) => {
     roundTrip(all, isTrainable ? trainable() : new Dictionary(), takesSamples);
   });
-  fc.assert(property, { numRuns: rounds(100, 2000) });
+  await fc.assert(property, { numRuns: rounds(100, 2000) });
 });
 
 /** Each ending comes twenty times in a row, so that it becomes a phrase together with the beginning. */
@@ -80,7 +80,7 @@ test('a trained vocabulary takes little more than the entropy of a document', ()
   expect(sum(lengths.slice(-100)) / 100).toBeLessThan(2 * entropyBytes);
 });
 
-test('any counts give a code in which each symbol can be read', () => {
+test('any counts give a code in which each symbol can be read', async () => {
   const count = fc.oneof(fc.nat(3), fc.nat(3000), fc.nat(3_000_000));
   const counts = fc.array(count, { maxLength: ESCAPE, size: 'max' });
   const property = fc.property(counts, fc.constantFrom(0, 0.15), (all, unknownShare) => {
@@ -92,7 +92,7 @@ test('any counts give a code in which each symbol can be read', () => {
       return (entry & 15) + SYMBOL_BITS === (field & 31) && ((bits >> (entry & 15)) & (SYMBOLS - 1)) === symbol;
     });
   });
-  fc.assert(property, {
+  await fc.assert(property, {
     numRuns: rounds(20, 500),
     examples: [
       [[], 0],

@@ -159,7 +159,7 @@ describe.runIf(availableParallelism() > 1)('with a second thread', () => {
       Packing.prototype as unknown as { packerInLine(state?: object): unknown },
       'packerInLine',
     );
-    const { run } = Packing.prototype;
+    const run = Reflect.get(Packing.prototype, 'run');
     vi.spyOn(Packing.prototype, 'run').mockImplementation(function (this: Packing, isTimeUp) {
       if (this.walk!.keysDone > DOCUMENTS / 4) this.freeCore();
       run.call(this, isTimeUp);

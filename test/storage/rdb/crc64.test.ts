@@ -1,7 +1,7 @@
 /**
  * CRC-64, compared with its check value and with a bit-by-bit calculation in BigInts.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { crc64 } from '../../../src/storage/rdb/crc64';
 
@@ -31,8 +31,8 @@ test('gives the check value', () => {
   expect(crcInParts(Buffer.from('123456789'), [])).toBe(0xe9c6d914c4b8d9can);
 });
 
-test('equals the bit-by-bit calculation, however the data is divided', () => {
-  fc.assert(
+test('equals the bit-by-bit calculation, however the data is divided', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), fc.array(fc.nat(100), { maxLength: 3 }), (bytes, cuts) => {
       const ends = cuts.map((cut) => cut % (bytes.length + 1)).sort((a, b) => a - b);
       expect(crcInParts(bytes, ends)).toBe(referenceCrc(bytes));

@@ -2,7 +2,7 @@
  * DUMP payloads: every value can be restored from its payload. Damaged payloads have no effect and leave no
  * memory allocated.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Output } from '../../../src/base';
 import { Digests, Dumps, ENCODING_LISTPACK, ENCODING_NAMES, NO_EXPIRY } from '../../../src/storage';
@@ -267,10 +267,10 @@ test('a stream with inconsistent groups is refused', () => {
 describe('a damaged payload', () => {
   const isWhole = (payload: Buffer): boolean => payload.length > -VERSION_AT;
 
-  test.each(keys)('of "%s" is refused or yields a usable value', (key) => {
+  test.each(keys)('of "%s" is refused or yields a usable value', async (key) => {
     const before = store.usedBytes;
     const bodies = [true, false].map((compresses) => payloadOf(key, compresses).subarray(0, VERSION_AT));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...bodies), fc.array(disturbed, { minLength: 1, maxLength: 3 }), (body, disturbs) => {
         const payload = sealed(
           disturbs.reduce<Buffer>((damaged, disturb) => disturb(damaged), Buffer.from(body)),
@@ -292,11 +292,11 @@ describe('a damaged payload', () => {
     );
   });
 
-  test('that combines parts of two payloads is refused or yields a usable value', () => {
+  test('that combines parts of two payloads is refused or yields a usable value', async () => {
     const before = store.usedBytes;
     const bodies = keys.map((key) => payloadOf(key, false).subarray(0, VERSION_AT));
     const body = fc.constantFrom(...bodies);
-    fc.assert(
+    await fc.assert(
       fc.property(body, body, fc.nat(), fc.nat(), fc.nat(21), (first, second, from, to, type) => {
         const head = first.subarray(0, from % (first.length + 1));
         const tail = second.subarray(to % (second.length + 1));

@@ -4,7 +4,7 @@
  * same position as damaged files.
  */
 import { readdirSync, readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, CacheError } from '../../../src/base';
 import { Digests, forEachKey, Keyspace, RdbFeed, RdbLoader } from '../../../src/storage';
@@ -144,9 +144,9 @@ describe.each(Object.keys(files))('%s', (name) => {
     expect(got).toBe(whole);
   });
 
-  test('fed in random pieces: the result is the same as from a file', () => {
+  test('fed in random pieces: the result is the same as from a file', async () => {
     const fed = likeValues();
-    fc.assert(
+    await fc.assert(
       fc.property(lengths, (pieces) => {
         expect(outcome(fed, () => loadFed(fed, file, pieces))).toBe(whole);
         forget(fed);
@@ -169,8 +169,8 @@ describe.each(['version 10', 'other forms'])('%s, damaged,', (name) => {
     forget(fed);
   }
 
-  test('is refused if it is truncated at any position', () => {
-    fc.assert(
+  test('is refused if it is truncated at any position', async () => {
+    await fc.assert(
       fc.property(fc.nat(file.length - 1), pieces, (length, lengthsOf) => {
         expect(outcome(fed, () => loadFed(fed, file.subarray(0, length), lengthsOf))).toBe('BAD_RDB');
         forget(fed);
@@ -179,8 +179,8 @@ describe.each(['version 10', 'other forms'])('%s, damaged,', (name) => {
     );
   });
 
-  test('is loaded or refused in the same way as a file', () => {
-    fc.assert(
+  test('is loaded or refused in the same way as a file', async () => {
+    await fc.assert(
       fc.property(fc.array(disturbed, { minLength: 1, maxLength: 3 }), pieces, (disturbs, lengthsOf) => {
         expectTheSame(mended(disturbs.reduce<Buffer>((each, disturb) => disturb(each), Buffer.from(file))), lengthsOf);
       }),
@@ -188,9 +188,9 @@ describe.each(['version 10', 'other forms'])('%s, damaged,', (name) => {
     );
   });
 
-  test('is handled in the same way if parts of two RDBs are combined', () => {
+  test('is handled in the same way if parts of two RDBs are combined', async () => {
     const other = files['version 11, not compressed'];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.nat(file.length), fc.nat(other.length), fc.nat(255), pieces, (to, from, type, lengthsOf) => {
         const spliced = [file.subarray(0, to), Buffer.from([type]), other.subarray(from)];
         expectTheSame(mended(Buffer.concat(spliced)), lengthsOf);

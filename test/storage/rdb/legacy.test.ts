@@ -2,7 +2,7 @@
  * Valid ziplists and zipmaps are converted completely. Invalid ones are refused without reading outside of
  * them.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Bytes } from '../../../src/base';
 import { isValidListpack, Listpack, NO_POSITION } from '../../../src/storage/structures/listpack';
@@ -34,8 +34,8 @@ function elements(bytes: Bytes): string[] {
   return found;
 }
 
-test.each(FORMS)('$name becomes a listpack', ({ make, read }) => {
-  fc.assert(
+test.each(FORMS)('$name becomes a listpack', async ({ make, read }) => {
+  await fc.assert(
     fc.property(texts, (all) => {
       expect(elements(read(amid(make(all)))!)).toEqual(all);
     }),
@@ -43,8 +43,8 @@ test.each(FORMS)('$name becomes a listpack', ({ make, read }) => {
   );
 });
 
-test.each(FORMS)('$name that is damaged is refused or becomes another valid listpack', ({ make, read }) => {
-  fc.assert(
+test.each(FORMS)('$name that is damaged is refused or becomes another valid listpack', async ({ make, read }) => {
+  await fc.assert(
     fc.property(texts, fc.array(disturbed, { minLength: 1, maxLength: 2 }), (all, disturbs) => {
       const damaged = disturbs.reduce((bytes, disturb) => disturb(bytes), make(all));
       const bytes = read(amid(damaged));

@@ -2,7 +2,7 @@
  * Damaged RDB files, most of them with a corrected CRC. They are either refused or load as usable values. The
  * memory must fit the file size, and all of it must be free again after the keys are deleted.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { CacheError } from '../../../src/base';
 import { Digests, forEachKey, type Keyspace } from '../../../src/storage';
@@ -99,8 +99,8 @@ describe.each(files.map((file, i) => ({ i, file })))('file $i', ({ file }) => {
     }
   });
 
-  test('does no harm if it was changed and its CRC corrected', () => {
-    fc.assert(
+  test('does no harm if it was changed and its CRC corrected', async () => {
+    await fc.assert(
       fc.property(fc.array(disturbed, { minLength: 1, maxLength: 3 }), (disturbs) => {
         const damaged = mended(disturbs.reduce<Buffer>((bytes, disturb) => disturb(bytes), Buffer.from(file)));
         tryLoad(keyspace, damaged);
@@ -110,9 +110,9 @@ describe.each(files.map((file, i) => ({ i, file })))('file $i', ({ file }) => {
     );
   });
 
-  test('allocates no memory for impossible lengths', () => {
+  test('allocates no memory for impossible lengths', async () => {
     const bits = fc.integer({ min: 31, max: 63 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.nat(file.length - 10),
         bits,
@@ -133,9 +133,9 @@ describe.each(files.map((file, i) => ({ i, file })))('file $i', ({ file }) => {
   });
 });
 
-test('combined parts of files do no harm', () => {
+test('combined parts of files do no harm', async () => {
   const file = fc.constantFrom(...files);
-  fc.assert(
+  await fc.assert(
     fc.property(file, file, fc.nat(), fc.nat(), fc.nat(26), (first, second, to, from, type) => {
       const head = first.subarray(0, to % first.length);
       const tail = second.subarray(from % second.length);

@@ -4,7 +4,7 @@
  * also run every case in WebAssembly and compare the results.
  */
 import { createHash } from 'node:crypto';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes } from '../../../src/base';
 import { compress, decompress } from '../../../src/storage/rdb/lzf';
@@ -58,8 +58,8 @@ const compressible = fc
   .map((parts) => Buffer.concat([...parts, ...parts]));
 
 describe('LZF', () => {
-  test('restores the original data', () => {
-    fc.assert(
+  test('restores the original data', async () => {
+    await fc.assert(
       fc.property(compressible, (source) => {
         const small = compressed(source, source.length + 64);
         if (source.length === 0) expect(small).toBe(null);
@@ -69,9 +69,9 @@ describe('LZF', () => {
     );
   });
 
-  test('is the same in WebAssembly for short texts of few letters, at every limit near their size', () => {
+  test('is the same in WebAssembly for short texts of few letters, at every limit near their size', async () => {
     const texts = fc.array(fc.constantFrom(0, 0, 0, 1, 2), { minLength: 1, maxLength: 80, size: 'max' });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(texts, fc.uint8Array({ minLength: 1, maxLength: 80, size: 'max' })), (letters) => {
         const source = Buffer.from(letters);
         const small = compressed(source, 200) as Buffer;
@@ -95,8 +95,8 @@ describe('LZF', () => {
     expect(decompressed(compressed(source, source.length) as Buffer, source.length)?.equals(source)).toBe(true);
   });
 
-  test('never exceeds its limit', () => {
-    fc.assert(
+  test('never exceeds its limit', async () => {
+    await fc.assert(
       fc.property(compressible, fc.nat(200), (source, limit) => {
         const small = compressed(source, limit);
         if (small !== null) expect(decompressed(small, source.length)).toEqual(source);
@@ -150,8 +150,8 @@ describe('LZF', () => {
     expect(decompressed(Buffer.from(source), 3)).toBe(null);
   });
 
-  test('never writes outside of its target', () => {
-    fc.assert(
+  test('never writes outside of its target', async () => {
+    await fc.assert(
       fc.property(compressible, disturbed, fc.integer({ min: -3, max: 3 }), (source, disturb, more) => {
         const small = compressed(source, source.length + 64);
         if (small !== null) decompressed(disturb(small), Math.max(source.length + more, 0));

@@ -2,7 +2,7 @@
  * The basic parts of the RDB format: the reader reads what the writer writes, and the bytes are those of the
  * format.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Bytes, Output } from '../../../src/base';
 import { Int64 } from '../../../src/storage/int64';
@@ -41,9 +41,9 @@ describe('lengths', () => {
     }
   });
 
-  test('may have up to 64 bits', () => {
+  test('may have up to 64 bits', async () => {
     const value = new Int64();
-    fc.assert(
+    await fc.assert(
       fc.property(fc.integer(), fc.integer(), (low, high) => {
         reader.over(viewOf(written((writer) => writer.wideLength(low, high)))).wideLength(value);
         expect([value.low, value.high, reader.left, reader.isFailed]).toEqual([low, high, 0, false]);
@@ -58,8 +58,8 @@ describe('lengths', () => {
   });
 });
 
-test('strings are read back, and two are valid at a time', () => {
-  fc.assert(
+test('strings are read back, and two are valid at a time', async () => {
+  await fc.assert(
     fc.property(fc.array(textOfMember), fc.boolean(), (texts, compresses) => {
       const all = written((writer) => {
         writer.compresses = compresses;
@@ -76,9 +76,9 @@ test('strings are read back, and two are valid at a time', () => {
   );
 });
 
-test('numbers are read back', () => {
+test('numbers are read back', async () => {
   const value = new Int64();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.double({ noNaN: true }), int64, (double, integer) => {
       const text = Buffer.from(integer.toString());
       value.parse(text, 0, text.length);

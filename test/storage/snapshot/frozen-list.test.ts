@@ -1,7 +1,7 @@
 /**
  * Large lists in snapshots: the walk writes their original state, however they change in the meantime.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { rounds } from '../../rounds';
 import { load, valuesOf, Walked } from './walked';
@@ -39,10 +39,10 @@ const slice = fc.constantFrom(0, 0, 1, 2, 3, 300, 700);
 const numbers = (count: number): string => Array.from({ length: count }, (_, i) => i).join(' ');
 
 describe('a walk writes lists as they were when it began', () => {
-  test('however they change', () => {
+  test('however they change', async () => {
     const walked = new Walked();
     const during = fc.array(fc.tuple(command, slice), { maxLength: 40 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(push, { maxLength: 15 }), during, fc.boolean(), (before, steps, isAbandoned) => {
         walked.clear();
         for (const line of before) walked.speak(line);

@@ -5,7 +5,7 @@
  * WATCH does not treat a change that affects only groups as a change of the key, but a walk must be notified
  * of it.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Address } from '../../../src/storage';
 import { Stream } from '../../../src/values/stream/stream';
@@ -95,11 +95,11 @@ const METADATA_CHANGES: ((stream: Stream, group: Address, consumer: Address) => 
 ];
 
 describe('a walk writes streams as they were when it began', () => {
-  test('however they change', () => {
+  test('however they change', async () => {
     const walked = new Walked();
     const during = fc.array(fc.tuple(command, slice), { maxLength: 40 });
     const sizes = fc.tuple(...['a', 'b', 'c'].map(() => fc.constantFrom(0, 3, 8, 25)));
-    fc.assert(
+    await fc.assert(
       fc.property(
         sizes,
         fc.array(command, { maxLength: 8 }),

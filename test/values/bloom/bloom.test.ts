@@ -1,5 +1,5 @@
 /** What transcripts cannot show of Bloom filters: limits, propagation, snapshots of changing filters, and bad bytes. */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
 import { Bytes, CacheError, Output, Random } from '../../../src/base';
 import { encodeCommand } from '../../../src/resp';
@@ -31,9 +31,9 @@ function expectSameAfterReplay(settings = {}): void {
   expect(digestOf(replayed(node.subject.taken(), 0, settings).node.keyspace)).toBe(digestOf(node.keyspace));
 }
 
-test('the byte of a hash is exact in layers of any size', () => {
+test('the byte of a hash is exact in layers of any size', async () => {
   const sizes = fc.oneof(...[20, 5000, FILTER_BYTES_MAX].map((max) => fc.integer({ min: 1, max })));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer(), fc.integer(), sizes, (low, high, bytes) => {
       const hash = (BigInt(high >>> 0) << 32n) | BigInt(low >>> 0);
       expect(byteOf(low, high, bytes, 1 / bytes)).toBe(Number((hash % BigInt(bytes * 8)) / 8n));

@@ -49,7 +49,7 @@ export interface Acceptance {
 
 const FIELDS = Object.keys(STATE.entries) as (keyof StateParts)[];
 
-// oxlint-disable-next-line no-unsafe-declaration-merging -- The constructor sets every field of this interface.
+/* oxlint-disable no-unsafe-declaration-merging -- The constructor sets every field of this interface. */
 export interface ConfigState extends Required<StateParts> {}
 
 /** @publicMembers view */

@@ -35,7 +35,7 @@ export const tls: Scenario = async (kubernetes) => {
     const checkServerIdentity = (_: string, { fingerprint }: PeerCertificate): undefined => void (seen = fingerprint);
     const isRenewed = async (): Promise<boolean> => {
       await setTimeout(1000);
-      await release.call(['PING'], { tls: { ...release.tls, checkServerIdentity } });
+      await release.call(['PING'], { tls: { ...(release.tls as object), checkServerIdentity } });
       return seen === renewed;
     };
     await insist('the proxy presents the new certificate', isRenewed, PATIENCE_MS);

@@ -1,7 +1,7 @@
 /**
  * The adapter for external servers, against replies that the test writes byte by byte.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { commands } from '../../../../src/commands';
 import type { Connection, ConnectionHandler } from '../../../../src/net';
@@ -123,7 +123,7 @@ test('each command with keys whose declared reply has a type of RESP3 has a form
   expect(typed.filter((spec) => formOf(spec, args) === plain).map(({ name }) => name)).toEqual([]);
 });
 
-test('each form makes exactly one reply of any reply', () => {
+test('each form makes exactly one reply of any reply', async () => {
   const forms = new Set(commands.all.map((spec) => formOf(spec, args)));
   const leaves = ['$-1', '*-1', ':-1', '-ERR no', '$6\r\ngroups', '$4\r\n1\r\n2', '%1\r\n+a\r\n_'];
   const { value } = fc.letrec<{ value: string }>((tie) => ({
@@ -141,5 +141,5 @@ test('each form makes exactly one reply of any reply', () => {
       const result = converter.out.take();
       return converter.at === wire.length && replyEnd(result, 0, result.length) === result.length;
     });
-  fc.assert(fc.property(value, isOneReply), { examples: [[`${'*1\r\n'.repeat(20_000)}:1\r\n`]] });
+  await fc.assert(fc.property(value, isOneReply), { examples: [[`${'*1\r\n'.repeat(20_000)}:1\r\n`]] });
 });

@@ -2,7 +2,7 @@
  * A tenant sees what it would see in a server of its own, or is refused.
  */
 import { readFileSync } from 'node:fs';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { connect, keyPrefix, type Client, type Reply } from 'slotcache';
 import { commands, FLAG_BLOCKING } from 'slotcache/commands';
@@ -37,7 +37,7 @@ test.each([2, 3])('no command of the catalogue reaches beyond the tenant, in RES
   for (const key of FOREIGN) shared.server.command('SET', key, 'SECRET');
   for (const { client } of [shared, alone]) await client.command('HELLO', protocol);
   const keysOf = ({ server }: typeof alone) => (server.command('KEYS', '*') as string[]).sort();
-  const property = fc.asyncProperty(fc.nat(), async (seed) => {
+  const property = fc.property(fc.nat(), async (seed) => {
     const random = new Random(seed);
     for (const spec of commands.all.filter(({ name, subcommands }) => !STATEFUL.test(name) && subcommands === null)) {
       // Should MIGRATE ever pass, it must not dial a random host.

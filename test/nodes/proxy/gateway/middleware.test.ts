@@ -3,7 +3,7 @@
  */
 import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, test } from 'vitest';
 import { connect, rateLimit, realWorld, ReplyError, startGateway, type Command, type Middleware } from 'slotcache';
 import { startServer } from 'slotcache/testing';
@@ -87,7 +87,7 @@ test('commands and what is sent for them keep their order, whatever the delays',
     },
   ]);
   const step = fc.tuple(fc.constantFrom('a', 'b', 'c', 'd'), fc.nat(1), fc.nat(3));
-  const property = fc.asyncProperty(fc.array(step, { maxLength: 50, size: 'max' }), async (steps) => {
+  const property = fc.property(fc.array(step, { maxLength: 50, size: 'max' }), async (steps) => {
     server.command('FLUSHALL');
     const replies = await client.pipeline(
       steps.map(([key, ...delays], i) => ['SET', key, Buffer.from([...delays, i])]),

@@ -3,7 +3,7 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { Queue, QueueEvents, Worker } from 'bullmq';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { connect, keyPrefix, readThrough, startGateway, type Middleware } from 'slotcache';
 import { commands, FLAG_BLOCKING } from 'slotcache/commands';
@@ -61,7 +61,7 @@ test.each([
   const { as } = await open({ use: [byUser(form)] });
   const pairs = await Promise.all(['ada', 'bob'].map(async (user) => [await as(user), (await gatewayWith([])).client]));
   for (const client of pairs.flat()) await client.command('HELLO', protocol);
-  const property = fc.asyncProperty(fc.nat(), async (seed) => {
+  const property = fc.property(fc.nat(), async (seed) => {
     const random = new Random(seed);
     for (const client of pairs.flat()) await client.command('FLUSHALL');
     for (let step = 0; step < 1000; step++) {

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { Area } from '../../../../src/values/geo/area';
 import { distanceBetween } from '../../../../src/values/geo/distance';
@@ -42,8 +42,8 @@ const offset = fc.oneof(
 );
 
 describe('the cells of an area', () => {
-  test('cover a circle', () => {
-    fc.assert(
+  test('cover a circle', async () => {
+    await fc.assert(
       fc.property(longitude, latitude, meters, offset, offset, (x, y, radius, east, north) => {
         const area = circle(x, y, radius);
         const score = encode(x + east, y + north);
@@ -53,8 +53,8 @@ describe('the cells of an area', () => {
     );
   });
 
-  test('cover a box', () => {
-    fc.assert(
+  test('cover a box', async () => {
+    await fc.assert(
       fc.property(longitude, latitude, meters, meters, offset, offset, (x, y, width, height, east, north) => {
         const area = box(x, y, width, height);
         const score = encode(x + east, y + north);
@@ -64,12 +64,12 @@ describe('the cells of an area', () => {
     );
   });
 
-  test('do not overlap, anywhere', () => {
+  test('do not overlap, anywhere', async () => {
     const any = [
       fc.double({ min: -180, max: 180, noNaN: true }),
       fc.double({ min: -85, max: 85, noNaN: true }),
     ] as const;
-    fc.assert(
+    await fc.assert(
       fc.property(...any, fc.double({ min: 0, max: 3e7, noNaN: true }), (x, y, radius) => {
         const { minima, maxima, count } = circle(x, y, radius);
         const ranges = Array.from({ length: count }, (_, i) => [minima[i], maxima[i]]).sort(([a], [b]) => a - b);
@@ -96,10 +96,10 @@ test('a place on the edge of an area belongs to it', () => {
   expect(high.distanceOf(place(13.1, 53))).toBe(-1);
 });
 
-test('distances are the same in both directions, and at most half of the circumference', () => {
+test('distances are the same in both directions, and at most half of the circumference', async () => {
   const x = fc.double({ min: -180, max: 180, noNaN: true });
   const y = fc.double({ min: -85, max: 85, noNaN: true });
-  fc.assert(
+  await fc.assert(
     fc.property(x, y, x, y, (x1, y1, x2, y2) => {
       const distance = distanceBetween(x1, y1, x2, y2);
       expect(distance).toBeGreaterThanOrEqual(0);

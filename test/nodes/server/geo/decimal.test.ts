@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { degreesText, quotedDegrees, writeDistance } from '../../../../src/values/geo/decimal';
 
@@ -7,7 +7,7 @@ function distanceText(distance: number): string {
   return digits.toString('latin1', 0, writeDistance(distance, digits));
 }
 
-test('distances have four decimals, with ties rounded to the even digit', () => {
+test('distances have four decimals, with ties rounded to the even digit', async () => {
   const expected: [number, string][] = [
     [0, '0.0000'],
     [0.00004, '0.0000'],
@@ -20,7 +20,7 @@ test('distances have four decimals, with ties rounded to the even digit', () => 
     [20015115.12345678, '20015115.1235'],
   ];
   for (const [distance, text] of expected) expect(distanceText(distance)).toBe(text);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.double({ min: 0, max: 7e7, noNaN: true }), (distance) => {
       expect(distanceText(distance)).toMatch(/^\d+\.\d{4}$/);
       expect(Math.abs(Number(distanceText(distance)) - distance)).toBeLessThanOrEqual(0.00005001);

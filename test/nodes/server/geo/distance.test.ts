@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { hasCertainDigits } from '../../../../src/values/geo/decimal';
 import { distanceBetween, ESTIMATE_ERROR, estimateDistance } from '../../../../src/values/geo/distance';
@@ -10,9 +10,9 @@ const within = (value: number, max: number): number => Math.max(-max, Math.min(m
 const placeAt = (longitude: number, latitude: number): Place =>
   decode(encode(within(longitude, 180), within(latitude, LATITUDE_MAX)), new Place());
 
-test('an estimate is at least ten times as exact as it promises', () => {
+test('an estimate is at least ten times as exact as it promises', async () => {
   let estimates = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(degrees(180), degrees(LATITUDE_MAX), step, step, (longitude, latitude, east, north) => {
       const [from, to] = [placeAt(longitude, latitude), placeAt(longitude + east, latitude + north)];
       const estimate = estimateDistance(from, to);

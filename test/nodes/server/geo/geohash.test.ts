@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import {
   columnOf,
@@ -38,8 +38,8 @@ function textOf(x: number, y: number): string {
 }
 
 describe('a score', () => {
-  test('has 52 bits', () => {
-    fc.assert(
+  test('has 52 bits', async () => {
+    await fc.assert(
       fc.property(longitudeBelow, latitudeBelow, (x, y) => {
         const score = encode(x, y);
         expect(Number.isSafeInteger(score) && score >= 0 && score < 2 ** 52).toBe(true);
@@ -47,8 +47,8 @@ describe('a score', () => {
     );
   });
 
-  test('decodes to a place at most half a cell away', () => {
-    fc.assert(
+  test('decodes to a place at most half a cell away', async () => {
+    await fc.assert(
       fc.property(longitudeBelow, latitude, (x, y) => {
         const place = decode(encode(x, y), new Place());
         expect(Math.abs(place.longitude - x)).toBeLessThanOrEqual(COLUMN_DEGREES / 2 + SLACK);
@@ -63,8 +63,8 @@ describe('a score', () => {
     expect(y).toBeCloseTo(-1.5 * ROW_DEGREES, 12);
   });
 
-  test('is the same for the place to which it decodes', () => {
-    fc.assert(
+  test('is the same for the place to which it decodes', async () => {
+    await fc.assert(
       fc.property(fc.integer({ min: 0, max: 2 ** 52 - 1 }), (score) => {
         const place = decode(score, new Place());
         expect(encode(place.longitude, place.latitude)).toBe(score);
@@ -72,9 +72,9 @@ describe('a score', () => {
     );
   });
 
-  test('of any value decodes to a place on earth', () => {
+  test('of any value decodes to a place on earth', async () => {
     const any = fc.oneof(fc.double({ noNaN: true }), fc.double({ min: -(2 ** 65), max: 2 ** 65, noNaN: true }));
-    fc.assert(
+    await fc.assert(
       fc.property(any, (score) => {
         const place = decode(score, new Place());
         expect(isEncodable(place.longitude, place.latitude)).toBe(true);
@@ -90,9 +90,9 @@ describe('a score', () => {
   });
 });
 
-test('bits are interleaved as with big integers', () => {
+test('bits are interleaved as with big integers', async () => {
   const piece = fc.nat(2 ** 27 - 1);
-  fc.assert(
+  await fc.assert(
     fc.property(piece, piece, fc.constantFrom(0, 1), (row, column, added) => {
       let bits = BigInt(added);
       for (let i = 0n; i < 27n; i++) {
@@ -104,8 +104,8 @@ test('bits are interleaved as with big integers', () => {
   );
 });
 
-test('a place is within the interval whose number it gets', () => {
-  fc.assert(
+test('a place is within the interval whose number it gets', async () => {
+  await fc.assert(
     fc.property(longitudeBelow, latitudeBelow, fc.integer({ min: 1, max: STEP_MAX }), (x, y, step) => {
       const column = columnOf(x, step);
       expect(longitudeAt(column, step) - SLACK).toBeLessThanOrEqual(x);

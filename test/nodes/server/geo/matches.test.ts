@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { ASCENDING, DESCENDING, Matches, UNSORTED } from '../../../../src/values/geo/matches';
 
@@ -11,8 +11,8 @@ function filled(all: readonly number[]): Matches {
   return matches;
 }
 
-test('the nearest or farthest are in order; those at the same distance stay in the order found', () => {
-  fc.assert(
+test('the nearest or farthest are in order; those at the same distance stay in the order found', async () => {
+  await fc.assert(
     fc.property(distances, fc.constantFrom(ASCENDING, DESCENDING), fc.nat(320), (all, order, wanted) => {
       const sorted = all.map((distance, i) => ({ distance, i })).sort((a, b) => (a.distance - b.distance) * order);
       expect([...filled(all).inOrder(order, wanted)]).toEqual(sorted.slice(0, wanted).map(({ i }) => i));
@@ -20,8 +20,8 @@ test('the nearest or farthest are in order; those at the same distance stay in t
   );
 });
 
-test('without an order, matches stay in the order found', () => {
-  fc.assert(
+test('without an order, matches stay in the order found', async () => {
+  await fc.assert(
     fc.property(distances, fc.nat(320), (all, wanted) => {
       expect([...filled(all).inOrder(UNSORTED, wanted)]).toEqual(all.map((_, i) => i).slice(0, wanted));
     }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { arcSine, cosine, sine } from '../../../../src/values/geo/trigonometry';
 
@@ -41,8 +41,8 @@ const angle = (max: number): fc.Arbitrary<number> =>
 const ERROR_MAX = 0.505;
 
 describe('is nearly always rounded correctly', () => {
-  test('the sine', () => {
-    fc.assert(
+  test('the sine', async () => {
+    await fc.assert(
       fc.property(angle(Math.PI), (x) => {
         const result = sine(x);
         if (Math.abs(result) < 1e-300) return;
@@ -52,8 +52,8 @@ describe('is nearly always rounded correctly', () => {
     );
   });
 
-  test('the cosine', () => {
-    fc.assert(
+  test('the cosine', async () => {
+    await fc.assert(
       fc.property(angle(Math.PI / 2), (x) => {
         expect(Math.abs(error(cosine(x), exactCosine(exact(x))))).toBeLessThan(ERROR_MAX);
       }),
@@ -61,13 +61,13 @@ describe('is nearly always rounded correctly', () => {
     );
   });
 
-  test('the arc sine', () => {
+  test('the arc sine', async () => {
     const sought = fc.oneof(
       fc.double({ min: 0, max: 1, noNaN: true }),
       fc.double({ min: 0, max: 1e-3, noNaN: true }),
       fc.double({ min: 0.999, max: 1, noNaN: true }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(sought, (x) => {
         const result = arcSine(x);
         if (result < 1e-30) return;

@@ -1,7 +1,7 @@
 /**
  * Compares LCS with the textbook algorithm: a complete table, and the way back through it with Redis' choices.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Bytes } from '../../../../src/base';
 import { align, commonLength } from '../../../../src/values/string/handlers/lcs';
@@ -27,8 +27,8 @@ function textbook(a: string, b: string): string {
 
 const text = fc.stringMatching(/^[abcd]{0,40}$/);
 
-test('finds the same subsequence as the textbook algorithm', () => {
-  fc.assert(
+test('finds the same subsequence as the textbook algorithm', async () => {
+  await fc.assert(
     fc.property(text, text, (a, b) => {
       const { common, matches } = align(Bytes.of(a), Bytes.of(b));
       expect(common.toString()).toBe(textbook(a, b));

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { Bytes } from '../../../../src/base';
 import { SortOrder } from '../../../../src/nodes/server/handlers/keys/sort-order';
@@ -25,10 +25,10 @@ function expectedOrder(list: readonly Uint8Array[], weights: readonly number[], 
   return list.map((_, i) => i).sort((i, j) => sign * (weights[i] - weights[j] || Buffer.compare(list[i], list[j])));
 }
 
-test('The first texts are in order, for any number of them', () => {
+test('The first texts are in order, for any number of them', async () => {
   const weight = fc.constantFrom(0, 1, 2, -1.5);
   const weighed = fc.array(fc.tuple(text, weight), { maxLength: 200, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(weighed, fc.nat(220), fc.boolean(), (pairs, count, isDescending) => {
       const list = pairs.map(([one]) => one);
       const weights = pairs.map(([, number]) => number);
@@ -40,8 +40,8 @@ test('The first texts are in order, for any number of them', () => {
   );
 });
 
-test('Weights of texts have the order of the texts', () => {
-  fc.assert(
+test('Weights of texts have the order of the texts', async () => {
+  await fc.assert(
     fc.property(text, text, (one, other) => {
       const difference = prefixWeight(new Bytes(one)) - prefixWeight(new Bytes(other));
       if (difference !== 0) expect(Math.sign(difference)).toBe(Buffer.compare(one, other));
@@ -49,8 +49,8 @@ test('Weights of texts have the order of the texts', () => {
   );
 });
 
-test('Texts are copies, compared byte by byte', () => {
-  fc.assert(
+test('Texts are copies, compared byte by byte', async () => {
+  await fc.assert(
     fc.property(texts, (list) => {
       const all = textsOf(list);
       const kept = list.map((one) => Buffer.from(one));

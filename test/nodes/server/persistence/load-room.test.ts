@@ -1,7 +1,7 @@
 /**
  * What ran within its memory limit restarts within it. The resident size is made up; the search for cliffs has the real one.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, expect, test } from 'vitest';
 import { MIB, Random } from '../../../../src/base';
 import { EarlyDeletions } from '../../../../src/nodes/server/persistence/early-deletions';
@@ -88,7 +88,7 @@ test('early deletions never change the final data', async () => {
   const run = (lines: string[]) => client.pipeline(lines.map((each) => each.split(' ')));
   const lines = fc.array(line, { minLength: 6, maxLength: 12 });
   await fc.assert(
-    fc.asyncProperty(lines, lines, async (before, after) => {
+    fc.property(lines, lines, async (before, after) => {
       const loaded = ['FLUSHALL', 'SELECT 0', ...before, 'SELECT 0'];
       const expected = (await run([...loaded, ...after, 'DEBUG DIGEST'])).at(-1);
       await run(loaded);

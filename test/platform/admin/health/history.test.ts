@@ -3,7 +3,7 @@
  */
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Figures, Lines } from '../../../../src/platform/admin';
 import { CLUSTERS, type ClusterRecord } from '../../../../src/platform/admin/clusters/records';
@@ -35,8 +35,8 @@ function read(rangeMs: number, pointsMax = 5000, merge?: 'mean' | 'peak'): Lines
 const valuesOf = ({ lines }: Lines): readonly (number | null)[] => lines[0].values;
 const addKeys = (...counts: number[]): void => counts.forEach((keys) => add({ keys }));
 
-test('a cell keeps four digits of a value, or three of a mean and a peak', () => {
-  fc.assert(
+test('a cell keeps four digits of a value, or three of a mean and a peak', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: 9999 }), fc.integer({ min: -9, max: 15 }), (digits, exponent) => {
       const [four, three] = [digits, digits % 1000].map((each) => Number(`${each}e${exponent}`));
       expect(singleOf(singleCell(four))).toBe(four);

@@ -1,7 +1,7 @@
 /**
  * The contents of a report, from fixed facts. `vitest run -u` rewrites the golden files.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { chargeOf } from '../../../../src/platform/admin/clusters/node-spec';
 import type { ClusterHealthDetail } from '../../../../src/platform/admin/health/records';
@@ -136,10 +136,10 @@ test('a forecast needs a day of memory that follows a line', () => {
   expect(clusterOn(0.5, (_, group) => holding(220, group)).daysUntilFull).toBe(0);
 });
 
-test('the sums by business and by zone equal the total', () => {
+test('the sums by business and by zone equal the total', async () => {
   const label = fc.constantFrom('a', 'b', 'constructor');
   const shop = clusterOn(1, quiet);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(label, label, fc.nat(2000 * MIB))), (rows) => {
       const { capacity, costs, headline } = reportOn(1, {
         hosts: rows.map(([business, zone, chargedBytes], i) => host(`h${i}`, zone, { business, chargedBytes })),
