@@ -123,7 +123,7 @@ for (const [title, start] of Object.entries(SERVERS))
         await a.set('k', 'old');
         await sleep(40);
         await until(async () => (await a.fetch('k', load)) === 'old' && ends.length === 1);
-        end();
+        await end();
         await expect.poll(() => listed(b.keys())).toEqual([]);
       }
       expect(await b.fetch('k', () => 'fresh')).toBe('fresh');
@@ -481,7 +481,7 @@ test('a cache follows the clock and the resets of the test kit', async () => {
   for (const end of ends) {
     await cache.set('k', 1);
     for (let i = 0; i < 5; i++) expect(await cache.get('k')).toBe(1);
-    await end();
+    end();
     expect(await cache.get('k')).toBeUndefined();
   }
   const hang = () => new Promise(() => void server.advance(3_600_000));
