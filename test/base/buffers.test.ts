@@ -8,7 +8,7 @@ import { currentTransport, useTransport } from '../../src/net';
 test('a slab gives each block to one buffer, and is free as a whole after all are released', async () => {
   const lengths = fc.array(fc.oneof(fc.integer({ min: 1, max: 64 }), fc.constant(0)), { maxLength: 100 });
   await fc.assert(
-    fc.property(lengths, fc.iterator(fc.nat()), (steps, choices) => {
+    fc.property(lengths, fc.iterator(fc.nat(), { minLength: Infinity }), (steps, choices) => {
       const slab = new Slab(64);
       const owners = new Uint8Array(64);
       const taken: { first: number; blocks: number }[] = [];

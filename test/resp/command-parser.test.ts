@@ -129,26 +129,31 @@ describe('CommandParser', () => {
 
   it('retain keeps the bytes that a paused caller has not read', async () => {
     await fc.assert(
-      fc.property(fc.array(command, { maxLength: 12 }), cuts, fc.iterator(fc.nat(3)), (commands, places, reads) => {
-        const stream = Buffer.concat(commands.map((args) => encodeCommand(args)));
-        const ends = [...places.map((place) => place % (stream.length + 1)), stream.length].sort((a, b) => a - b);
-        const parser = new CommandParser(defaultProtocolLimits());
-        const found: string[][] = [];
-        let at = 0;
-        for (const end of ends) {
-          const chunk = Buffer.from(stream.subarray(at, end));
-          parser.feed(chunk, 0, chunk.length);
-          for (let left = reads.next().value!; left > 0 && parser.next() === COMMAND; left--) {
-            found.push(argumentsOf(parser));
+      fc.property(
+        fc.array(command, { maxLength: 12 }),
+        cuts,
+        fc.iterator(fc.nat(3), { minLength: Infinity }),
+        (commands, places, reads) => {
+          const stream = Buffer.concat(commands.map((args) => encodeCommand(args)));
+          const ends = [...places.map((place) => place % (stream.length + 1)), stream.length].sort((a, b) => a - b);
+          const parser = new CommandParser(defaultProtocolLimits());
+          const found: string[][] = [];
+          let at = 0;
+          for (const end of ends) {
+            const chunk = Buffer.from(stream.subarray(at, end));
+            parser.feed(chunk, 0, chunk.length);
+            for (let left = reads.next().value!; left > 0 && parser.next() === COMMAND; left--) {
+              found.push(argumentsOf(parser));
+            }
+            parser.retain();
+            chunk.fill(0);
+            at = end;
           }
-          parser.retain();
-          chunk.fill(0);
-          at = end;
-        }
-        while (parser.next() === COMMAND) found.push(argumentsOf(parser));
-        expect(found).toEqual(commands.map(latin1));
-        expect(parser.bufferedBytes).toBe(0);
-      }),
+          while (parser.next() === COMMAND) found.push(argumentsOf(parser));
+          expect(found).toEqual(commands.map(latin1));
+          expect(parser.bufferedBytes).toBe(0);
+        },
+      ),
     );
   });
 

@@ -216,9 +216,10 @@ test('an allocation that fails for lack of memory does not damage the arena', ()
   const attempt = (bytes: number): void =>
     expect(() => marked.allocate(bytes)).toThrow(expect.objectContaining({ code: 'OUT_OF_MEMORY' }));
   const exhaust = (): void => {
-    vi.stubGlobal('ArrayBuffer', function () {
+    const construct = () => {
       throw new RangeError('Array buffer allocation failed');
-    });
+    };
+    vi.stubGlobal('ArrayBuffer', new Proxy(ArrayBuffer, { construct }));
   };
   exhaust();
   attempt(100);

@@ -3,11 +3,15 @@ export { Cluster, print, Redis, Redis as default, serverOf } from '../../testing
 export {
   AbstractConnector,
   Command,
+  CommandTimeoutDuringMaintenanceError,
+  MaxRetriesPerRequestError,
   Pipeline,
   ReplyError,
   ScanStream,
   SentinelConnector,
   SentinelIterator,
+  SocketTimeoutDuringMaintenanceError,
+  WatchError,
 } from '../../testing/ioredis/original';
 export type { ClusterOptions, RedisOptions } from '../../testing/ioredis/types';
 export type { Callback, ChainableCommander, ClusterNode, RedisKey, RedisValue } from 'ioredis';

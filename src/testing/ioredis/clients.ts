@@ -163,7 +163,7 @@ export class MemoryRedis extends OriginalRedis {
     if (select) send('select', select);
     // Redis refuses other names, and ioredis ignores the refusal.
     if (connectionName && /^[!-~]+$/.test(connectionName)) send('client', 'setname', connectionName);
-    readyHandler(this)();
+    readyHandler(this, () => this.flushOfflineQueue())();
   }
 }
 

@@ -7,11 +7,15 @@ import { defineFields, hostOf, MemoryCluster, MemoryRedis } from './clients';
 import {
   AbstractConnector,
   Command,
+  CommandTimeoutDuringMaintenanceError,
+  MaxRetriesPerRequestError,
   Pipeline,
   ReplyError,
   ScanStream,
   SentinelConnector,
   SentinelIterator,
+  SocketTimeoutDuringMaintenanceError,
+  WatchError,
 } from './original';
 import type { ClusterClass, ClusterClient, RedisClass, RedisClient } from './types';
 
@@ -30,11 +34,15 @@ export const Redis = defineFields(MemoryRedis, {
   AbstractConnector,
   Cluster,
   Command,
+  CommandTimeoutDuringMaintenanceError,
+  MaxRetriesPerRequestError,
   Pipeline,
   ReplyError,
   ScanStream,
   SentinelConnector,
   SentinelIterator,
+  SocketTimeoutDuringMaintenanceError,
+  WatchError,
   print,
   serverOf,
 }) as unknown as RedisClass;

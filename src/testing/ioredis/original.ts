@@ -26,6 +26,7 @@ export interface OriginalClient extends EventEmitter {
   pipeline(...args: unknown[]): object;
   multi(...args: unknown[]): object;
   resetCommandQueue(): void;
+  flushOfflineQueue(): void;
   silentEmit(event: string, argument: unknown): void;
 }
 
@@ -52,7 +53,10 @@ function part(path: string, name = 'default'): never {
 
 export const OriginalRedis: new (...args: unknown[]) => OriginalClient = part('./Redis.js');
 export const DataHandler: new (client: OriginalClient, options: object) => unknown = part('./DataHandler.js');
-export const readyHandler: (client: OriginalClient) => () => void = part('./redis/event_handler.js', 'readyHandler');
+export const readyHandler: (client: OriginalClient, flushOfflineQueue: () => void) => () => void = part(
+  './redis/event_handler.js',
+  'readyHandler',
+);
 
 export const Command: typeof IORedis.Command = part('./Command.js');
 export type Command = IORedis.Command;
@@ -66,3 +70,16 @@ export const SentinelIterator: typeof IORedis.SentinelIterator = part(
   './connectors/SentinelConnector/SentinelIterator.js',
 );
 export const ReplyError: new (message: string) => Error = part('redis-errors', 'ReplyError');
+
+type ErrorClass = new (...args: unknown[]) => Error;
+// Each is undefined with a version of ioredis that lacks it.
+export const CommandTimeoutDuringMaintenanceError: ErrorClass = part(
+  './errors/index.js',
+  'CommandTimeoutDuringMaintenanceError',
+);
+export const MaxRetriesPerRequestError: ErrorClass = part('./errors/index.js', 'MaxRetriesPerRequestError');
+export const SocketTimeoutDuringMaintenanceError: ErrorClass = part(
+  './errors/index.js',
+  'SocketTimeoutDuringMaintenanceError',
+);
+export const WatchError: ErrorClass = part('./errors/index.js', 'WatchError');
