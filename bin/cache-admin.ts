@@ -1,6 +1,8 @@
 #!/usr/bin/env node
 import { fitThreadCount } from '../src/programs/daemon/thread-count';
+import { refuseOldNode } from '../src/programs/daemon/node-version';
 
+refuseOldNode();
 fitThreadCount(import.meta.url);
 const { adminDaemon } = await import('../src/programs/daemon/cache-admin');
 const { runDaemon } = await import('../src/programs/daemon/daemon');

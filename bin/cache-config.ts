@@ -1,6 +1,8 @@
 #!/usr/bin/env node
 import { fitThreadCount } from '../src/programs/daemon/thread-count';
+import { refuseOldNode } from '../src/programs/daemon/node-version';
 
+refuseOldNode();
 fitThreadCount(import.meta.url);
 const { configDaemon } = await import('../src/programs/daemon/cache-config');
 const { runDaemon } = await import('../src/programs/daemon/daemon');

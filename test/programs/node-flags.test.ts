@@ -1,6 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 import { expect, test, vi } from 'vitest';
 import { economise, inlineMore, nodeFlags, preferSmallHeap, tuneV8 } from '../../src/programs/daemon/node-flags';
+import { refuseOldNode } from '../../src/programs/daemon/node-version';
 
 vi.mock('node:v8');
 
@@ -25,4 +26,17 @@ test.each([
   for (const set of [tuneV8, inlineMore, economise, preferSmallHeap]) set(true);
   versions.mockRestore();
   expect(vi.mocked(setFlagsFromString).mock.calls.length > 0).toBe(isTried);
+});
+
+test.each([
+  ['24.11.0', true],
+  ['26.0.0', false],
+  ['28.0.0', false],
+])('on Node %s, a program refuses to start: %s', (node, isRefused) => {
+  using _versions = vi.spyOn(process, 'versions', 'get').mockReturnValue({ ...process.versions, node });
+  using exit = vi.spyOn(process, 'exit').mockReturnValue(undefined as never);
+  using print = vi.spyOn(console, 'error').mockReturnValue();
+  refuseOldNode();
+  expect(exit.mock.calls).toEqual(isRefused ? [[1]] : []);
+  expect(print.mock.calls.join().includes('needs Node 26')).toBe(isRefused);
 });
