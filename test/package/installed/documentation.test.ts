@@ -24,6 +24,22 @@ interface Step {
 }
 
 const INSTALL = `npm install --global ./slotcache-${manifest.version}.tgz\ncd "$(mktemp -d)"`;
+const CONFIG_SERVERS = '--config-servers 127.0.0.1:639{1,2,3,4}';
+/** One group of separate daemons, in which a config server is then replaced. */
+const SEPARATE_DAEMONS = `${INSTALL}
+mkdir 1 2 3 4 proxy
+printf 'daemonize yes\\nlogfile log\\npidfile pid\\n' >daemon.conf
+for id in 1 2 3; do
+  cache-config daemon.conf --id $id --port 639$id --dir $id --groups 1 --replicas 1 --peers 1@127.0.0.1:16391 2@127.0.0.1:16392 3@127.0.0.1:16393
+done
+${startGroup(1, '7001 7002')}
+cache-proxy daemon.conf --dir proxy ${CONFIG_SERVERS}
+until redis-cli -p 6380 SET greeting hello | grep -q OK; do sleep 1; done
+export CACHECTL_SERVERS=127.0.0.1:6391,127.0.0.1:6392,127.0.0.1:6393
+cache-config daemon.conf --id 4 --port 6394 --dir 4 --join yes
+slotcache configs add 4 127.0.0.1:16394 127.0.0.1:6394
+slotcache configs remove 3
+ls {1,7001,proxy}/{log,pid}`;
 const INLINE_VERBS = inlineCode(/^(cachectl|slotcache) (?!node|--)/);
 /** These have placeholders, or need a cluster in a special state. So they are only compared with the help. */
 const NOT_RUNNABLE =
@@ -50,17 +66,22 @@ const TOURS: Readonly<Record<string, readonly Step[]>> = {
     { page: 'docs/guides/security.md', lastLine: /^PONG$/ },
   ],
   'a cluster': [
-    { page: 'docs/guides/cluster.md', before: INSTALL, lastLine: /^OK$/, after: ['ls {1,7001,proxy}/{log,pid}'] },
     {
       page: 'docs/guides/moving-in.md',
-      before: 'redis-cli -p 6380 FLUSHALL\ncache-server --daemonize yes --save ""\nredis-cli SET moved yes',
+      before: `${SEPARATE_DAEMONS}\nredis-cli -p 6380 FLUSHALL\ncache-server --daemonize yes --save ""\nredis-cli SET moved yes`,
       lastLine: /^The way back/,
     },
     { page: 'docs/guides/applications.md', lastLine: /^job$/ },
     {
       page: 'docs/guides/scaling.md',
-      lastLine: /^1 +0 +- +idle/,
-      after: ['test $(redis-cli -p 6380 GET moved) = yes'],
+      before: startGroup(2, '7003 7004'),
+      lastLine: /^done: groups 1/,
+      after: [
+        'for port in 7003 7004; do redis-cli -p $port SHUTDOWN; done',
+        'slotcache strays list',
+        'slotcache strays move',
+        'test $(redis-cli -p 6380 GET moved) = yes',
+      ],
     },
     { page: 'docs/reference/cachectl.md', lastLine: /--help/, after: INLINE_VERBS.map(unattended) },
   ],
@@ -84,9 +105,12 @@ const TOURS: Readonly<Record<string, readonly Step[]>> = {
 const RUN_ELSEWHERE = [
   // production.test.ts and separate-daemons.test.ts follow these on several machines.
   'docs/guides/production.md',
+  'docs/guides/settings.md',
   'docs/guides/machines.md',
+  'docs/guides/recovery.md',
   'docs/guides/separate-daemons.md',
   'docs/guides/backups.md',
+  'docs/reference/backups.md',
   'docs/guides/upgrades.md',
   // .ci/release installs Kubernetes and starts its drill, which plays the operations of the guide.
   'CONTRIBUTING.md',
@@ -141,6 +165,14 @@ test.skipIf(!hasMachines).each(Object.entries(TOURS))('the commands for %s', asy
     for (const command of after) await machine.run(command);
   }
 });
+
+/** Starts the data nodes of a group, as a reader with separate daemons does. */
+function startGroup(group: number, ports: string): string {
+  return `for port in ${ports}; do
+  mkdir $port
+  cache-server daemon.conf --port $port --dir $port --appendonly yes --group ${group} ${CONFIG_SERVERS}
+done`;
+}
 
 /** A reader leaves `slotcache` running and opens a second terminal. Here it runs in the background. */
 function inOneTerminal(block: string): string {

@@ -13,7 +13,9 @@ import { hasMachines, Machine } from './machine';
 import { blocksOf, textOf } from './pages';
 import { emptyProject, install, pack } from './project';
 
-const GUIDE = ['production', 'machines'].map((name) => textOf(`docs/guides/${name}.md`)).join('\n');
+const GUIDE = ['production', 'settings', 'machines', 'recovery']
+  .map((name) => textOf(`docs/guides/${name}.md`))
+  .join('\n');
 const NAMES = ['a', 'b', 'c', 'd'];
 const UNTIL_HEALTHY = 'until slotcache check; do sleep 1; done';
 const KEY_COUNT = 2000;
@@ -106,7 +108,7 @@ test.skipIf(!hasMachines)('the guide to production', { timeout: GUIDE_MS_MAX }, 
     new URL(await a.run('echo $URL')).password,
   );
   onTestFinished(() => writer.stop());
-  await follow(section('Settings'));
+  await follow([...section('Change a setting'), ...section('Flags')]);
   expect(await redis('CONFIG GET maxmemory-policy')).toContain('allkeys-s3fifo');
   await a.run(UNTIL_HEALTHY);
   await follow(section('Back up'));

@@ -11,7 +11,9 @@ import { hasMachines, Machine } from './machine';
 import { blocksOf, textOf } from './pages';
 import { emptyProject, install, pack } from './project';
 
-const GUIDES = ['separate-daemons', 'backups', 'upgrades'].map((name) => textOf(`docs/guides/${name}.md`)).join('\n');
+const GUIDES = ['guides/separate-daemons', 'guides/backups', 'reference/backups', 'guides/upgrades']
+  .map((name) => textOf(`docs/${name}.md`))
+  .join('\n');
 const NAMES = ['a', 'b', 'c'];
 const [, PASSWORD] = /^PASSWORD=(.*)/m.exec(GUIDES)!;
 const EARLIER = process.env['SLOTCACHE_UPGRADE_FROM'];

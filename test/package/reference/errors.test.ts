@@ -1,5 +1,5 @@
 /**
- * docs/guides/troubleshooting.md must explain each error code that the daemons add to those of Redis, and each text of
+ * docs/reference/errors.md must explain each error code that the daemons add to those of Redis, and each text of
  * CLUSTERDOWN.
  *
  * Errors have no table in the source, so they are found by their form: a string that begins with a word in capitals and
@@ -31,7 +31,7 @@ const source = readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8
   .filter((name) => name.endsWith('.ts') && !OTHER_FOLDERS.test(name))
   .map((name) => readFileSync(join(root, 'src', name), 'utf8').replace(COMMENT_OR_USAGE, ''))
   .join('\n');
-const page = readFileSync(join(root, 'docs/guides/troubleshooting.md'), 'utf8');
+const page = readFileSync(join(root, 'docs/reference/errors.md'), 'utf8');
 
 test('the page has the error codes of the source, and no others', () => {
   const listed = firstCells(/^## Error codes$.*?^## /ms).map((cell) => cell.split(' ')[0]);

@@ -125,7 +125,7 @@ Give a setting in the configuration file as \`maxmemory 4gb\`, or on the command
 
 | scope | meaning | how to give it |
 | --- | --- | --- |
-| cluster | One value suits all daemons. | [\`slotcache settings set\`](../guides/cluster.md#settings-of-the-cluster), a flag, a file, or the spec on the platform |
+| cluster | One value suits all daemons. | [\`slotcache settings set\`](../guides/settings.md), a flag, a file, or the spec on the platform |
 | node | It depends on the machine or the data of one daemon. | a flag, a file, or the spec on the platform |
 | setup | It concerns the files, addresses, access or membership of one daemon. | a flag or a file |
 | secret | It is a password, or tells who may log in. | a flag or a file |
