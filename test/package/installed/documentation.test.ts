@@ -43,7 +43,7 @@ ls {1,7001,proxy}/{log,pid}`;
 const INLINE_VERBS = inlineCode(/^(cachectl|slotcache) (?!node|--)/);
 /** These have placeholders, or need a cluster in a special state. So they are only compared with the help. */
 const NOT_RUNNABLE =
-  / [A-Z]{4}| \/var\/| (create|set|restore|recover|trace|--flush)$|^\w+ (url|backups(?! create)|machines \w|clusters s|(common|settings) unset|databases \w|dualwrite (?!show))/;
+  / [A-Z]{4}| \/var\/| (create|set|restore|recover|trace|--flush)$|^\w+ (url|backups(?! create)|machines \w|clusters [bs]|(common|settings) unset|databases \w|dualwrite (?!show))/;
 
 /** The pages of a tour run one after the other, in one shell on a new machine. */
 const TOURS: Readonly<Record<string, readonly Step[]>> = {
@@ -55,7 +55,7 @@ const TOURS: Readonly<Record<string, readonly Step[]>> = {
       lastLine: /^hello$|^CLUSTERDOWN/,
       after: [
         'until redis-cli -p 6380 GET greeting | grep hello; do sleep 1; done',
-        'test $(redis-cli -p 7005 DBSIZE) = 3331',
+        'test $(redis-cli -p 7006 DBSIZE) = 3331',
       ],
     },
   ],

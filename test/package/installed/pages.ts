@@ -26,9 +26,12 @@ export function blocksOf(text: string, language: string): string[] {
     .map((match) => match[2]);
 }
 
-/** The inline code that matches a pattern, each once. That of the references is left out, because it has placeholders. */
+/**
+ * The inline code that matches a pattern, each once. That of the references is left out, because it has placeholders, and
+ * that of the changelog, because it names what was removed.
+ */
 export function inlineCode(pattern: RegExp): string[] {
-  const all = PAGES.filter((page) => !page.startsWith('docs/reference/')).flatMap((page) =>
+  const all = PAGES.filter((page) => !/^(docs\/reference\/|CHANGELOG)/.test(page)).flatMap((page) =>
     [...textOf(page).matchAll(/`([^`\n]+)`/g)].map((match) => match[1]),
   );
   return [...new Set(all.filter((code) => pattern.test(code)))];
