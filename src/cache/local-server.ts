@@ -31,8 +31,11 @@ import type { Checked, placeOf } from './options';
 
 const PROGRAM = 'dist/bin/cache/server.js';
 const DEFAULT_BYTES = 256 * MIB;
-/** A private one has the file too, so that its data outlast a kill within a test. */
-const REDIS_SETTINGS = { appendonly: 'yes', maxmemory: 'auto', 'maxmemory-policy': 'noeviction' };
+/**
+ * A private one has the file too, so that its data outlast a kill within a test. Nobody watches the disk of a local server, so
+ * it keeps no replaced files, which would add up to all writes of a day.
+ */
+const REDIS_SETTINGS = { appendonly: 'yes', 'history-keep': '0', maxmemory: 'auto', 'maxmemory-policy': 'noeviction' };
 const SOCKET_PATH_BYTES_MAX = 103;
 /** A message there says that the settings have changed. */
 const CHANNEL = 'settings';

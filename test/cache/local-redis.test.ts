@@ -34,6 +34,7 @@ test('the data are in the home, and outlast a kill, the loss of the socket and t
   const [{ client, close, place, redis }, twin] = await Promise.all([open(), open()]);
   expect([dirname(dirname(place)), statSync(dirname(place)).mode & 0o777]).toEqual([`${folder}/.local/state`, 0o700]);
   expect(await client.config('GET', 'maxmemory-policy')).toContain('noeviction');
+  expect(await client.config('GET', 'history-keep')).toContain('0');
   await twin.close();
   await client.incr('n');
   expect(serversIn(folder)).toHaveLength(1);
