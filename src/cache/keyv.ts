@@ -1,6 +1,6 @@
 /**
- * Both caches are stores for Keyv as they are. This adds what Keyv's own adapters have: namespaces that are cleared one by one,
- * and iteration.
+ * Both caches are stores for Keyv 5 as they are, but Keyv 6 needs this adapter. It adds what Keyv's own have: namespaces that are
+ * cleared one by one, and iteration.
  */
 import { demand } from '../base';
 import { Part } from './part';
@@ -41,7 +41,7 @@ export interface KeyvStore {
 /**
  * Makes a store for one Keyv from a cache of `openCache` or `createCache`. Several may share a cache, which stays yours to close.
  * @example
- * const store = keyvStore(await openCache({ name: 'pages' }));
+ * const store = keyvStore(await openCache({ project: 'shop', name: 'pages' }));
  */
 export function keyvStore(cache: AnyCache): KeyvStore {
   // Keyv would hide the errors of each later call.

@@ -67,6 +67,15 @@ export class Part<Value> implements CachePart<Value> {
     readonly isTtlGiven: boolean,
   ) {}
 
+  /** Keyv 6 first reads `expires`. It would take a cache for a Map, and then neither list nor clear a namespace. */
+  get capabilities(): object {
+    return {
+      get expires(): never {
+        throw new CacheError('BAD_SETTING', "Keyv 6 needs keyvStore(cache), from 'slotcache/cache', as its store");
+      },
+    };
+  }
+
   async get(given: Key): Promise<Value | undefined> {
     const key = this.keyOf(given);
     const value = this.entries.nearValueOf(key, this.policy);
@@ -118,6 +127,9 @@ export class Part<Value> implements CachePart<Value> {
 
   async setMany(pairs: Iterable<readonly [Key, Value]>, options?: number | SetOptions): Promise<void> {
     const { entries } = this;
+    // Keyv 5 takes this method for that of its own adapters, and would hide a refusal.
+    if (areOfKeyv(pairs))
+      return Promise.all(pairs.map(({ key, ttl, value }) => this.set(key, value as Value, ttl).then(() => true))) as never;
     const policy = policyOfSet(options, this.policy);
     const mistake = 'setMany() takes pairs of a key and a value, or a Map';
     demand(typeof pairs?.[Symbol.iterator] === 'function', mistake);
@@ -177,6 +189,10 @@ export class Part<Value> implements CachePart<Value> {
   }
 }
 
+function areOfKeyv(entries: unknown): entries is { key: Key; value: unknown; ttl?: number }[] {
+  return Array.isArray(entries) && ['key', 'value', 'ttl'].every((name) => name in Object(entries[0]));
+}
+
 /** Collects the loads of one `fetchMany`. It calls the loader when each key is answered, needs a load, or waits for somebody else. */
 class Batch<Given> {
   private readonly undecided = new Set<number>();
@@ -213,7 +229,7 @@ class Batch<Given> {
       await nextTurn(realTimers);
       this.next = null;
       const loaded = await this.loadMany(keys.slice(), ...(signal ? [signal] : []));
-      if (types.isMap(loaded)) return keys.map((key) => loaded.get(key) as unknown);
+      if (types.isMap(loaded)) return valuesIn(loaded, keys);
       if (Array.isArray(loaded) && loaded.length === keys.length) return loaded as unknown[];
       throw new CacheError(
         'BAD_VALUE',
@@ -222,4 +238,10 @@ class Batch<Given> {
     });
     return { keys, values, begin };
   }
+}
+
+/** A number is the same key as its text: an id from a URL is a string, while the row of a database has a number. */
+function valuesIn(loaded: ReadonlyMap<unknown, unknown>, keys: readonly unknown[]): unknown[] {
+  const byText = new Map(Array.from(loaded, ([key, value]) => [String(key), value]));
+  return keys.map((key) => byText.get(String(key)));
 }

@@ -5,13 +5,14 @@ import { createCache } from 'slotcache';
 import { keyvStore, openCache } from 'slotcache/cache';
 import { startServer } from 'slotcache/testing';
 
-test('both caches are stores as they are, and keyvStore keeps namespaces apart', async () => {
+test('Keyv 6 is refused without keyvStore, which keeps namespaces apart', async () => {
   await using server = await startServer();
   await using shared = await openCache({ name: 'keyv', url: server.url, timeoutMs: 60_000 });
   expect(() => keyvStore(Promise.resolve(shared) as never)).toThrow('await');
   for (const cache of [shared, createCache()]) {
-    const stores = { plain: cache, a: keyvStore(cache), 'a:b': keyvStore(cache) };
-    const all = Object.entries(stores).map(([namespace, store]) => new Keyv({ store, namespace, throwOnErrors: true }));
+    expect(() => new Keyv(cache as never)).toThrow('keyvStore(cache)');
+    expect(() => new Keyv({ store: cache })).toThrow('keyvStore(cache)');
+    const all = [undefined, 'a', 'a:b'].map((namespace) => new Keyv({ store: keyvStore(cache), namespace }));
     for (const [i, keyv] of all.entries()) await keyv.set('k', { i }, 60_000);
     await all[1].clear();
     expect(await Promise.all(all.map((keyv) => keyv.get('k')))).toEqual([{ i: 0 }, undefined, { i: 2 }]);
@@ -25,5 +26,5 @@ test('a value without an expiry gets only one that the program has given to the 
   for (const keyv of all) await keyv.setMany([{ key: 'k', value: 1 }]);
   await server.advance(2 * 3_600_000);
   expect(await Promise.all(all.map((keyv) => keyv.get('k')))).toEqual([1, undefined]);
-  expect(await all[0].deleteMany(['k', 'none'])).toBe(false);
+  expect(await all[0].deleteMany(['k', 'none'])).toEqual([true, false]);
 });

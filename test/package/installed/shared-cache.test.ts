@@ -124,6 +124,22 @@ test("both caches pass Keyv's suite for adapters", async () => {
   );
 });
 
+test('both caches are stores of Keyv 5 as they are', async () => {
+  const program = `
+    import Keyv from 'keyv';
+    import { createCache } from 'slotcache';
+    import { openCache } from 'slotcache/cache';
+
+    for (const cache of [await openCache({ project: 'five', name: 'keyv', lingerMs: 1 }), createCache()]) {
+      const keyv = new Keyv(cache);
+      await keyv.set('k', 1);
+      const results = await keyv.setMany([{ key: 'l', value: 2 }, { key: 'm', value: 3, ttl: 60_000 }]);
+      console.log(results.join(), (await keyv.getMany(['k', 'l', 'm'])).join());
+    }`;
+  writeFileSync(join(project, 'five.mjs'), program);
+  expect(await run(project, 'env', ...ENV, 'node', 'five.mjs')).toBe('true,true 1,2,3\n'.repeat(2));
+});
+
 test('Keyv 6 keeps namespaces apart', async () => {
   const program = `
     import Keyv from 'keyv6';

@@ -147,6 +147,15 @@ class EmbeddedCache implements Cache {
     return this.node.memory.usedBytes();
   }
 
+  /** Keyv 6 first reads `expires`. It would take a cache for a Map, and then give it objects, which it cannot store. */
+  get capabilities(): object {
+    return {
+      get expires(): never {
+        throw new CacheError('BAD_SETTING', "Keyv 6 needs keyvStore(cache), from 'slotcache/cache', as its store");
+      },
+    };
+  }
+
   get(key: CommandArgument): string | undefined {
     return (this.runNow(['GET', key], TEXT) as string | null) ?? undefined;
   }
