@@ -47,6 +47,12 @@ interface Flight {
   isSlow: Promise<boolean> | null;
 }
 
+/** A slow fetch, which the loaders with these frames await. */
+interface Wait {
+  readonly key: string;
+  readonly callers: readonly string[];
+}
+
 /** A later fetch asks for the lease itself, which tells whether the running load is still of use. */
 const JOIN_MS = 100;
 const SLOW_MS = 200;
@@ -79,6 +85,7 @@ export class Loads {
   private readonly flights = new Map<string, Flight>();
   /** For each key whose loader runs, the name of the function that awaits it. */
   private readonly frames = new Map<string, string>();
+  private readonly waits = new Set<Wait>();
   private readonly reloading = new Set<string>();
 
   constructor(private readonly host: LoadHost) {}
@@ -88,9 +95,10 @@ export class Loads {
     const { host } = this;
     const { askedMs, key, policy } = fetch;
     let flight = this.flightOf(fetch);
-    if (this.frames.has(key) && flight.beganMs <= askedMs && (await isSlow(flight))) {
-      this.refuseOwnLoader(key);
-      flight = this.flightOf(fetch);
+    let wait: Wait | null = null;
+    if ((flight.starter !== fetch || this.frames.has(key)) && (await isSlow(flight))) {
+      wait = this.beginWait(key);
+      if (flight.beganMs <= askedMs) flight = this.flightOf(fetch);
     }
     let bytes: Reply;
     try {
@@ -99,6 +107,8 @@ export class Loads {
       if (!(error instanceof NotStored)) throw error;
       // Without the bytes there is no copy, so each caller needs a load of its own.
       return flight.starter === fetch && flight.loaded !== undefined ? flight.loaded : this.call(fetch);
+    } finally {
+      if (wait !== null) this.waits.delete(wait);
     }
     const isEarly = askedMs <= flight.beganMs;
     // The caller whose loader has run needs no copy.
@@ -230,15 +240,27 @@ export class Loads {
 
   /**
    * The async stack shows who awaits this call. AsyncLocalStorage would also include work that the loader starts and does
-   * not await. If the stack is broken, the fetch waits until the load counts as hung.
+   * not await. If the stack is broken, or the circle leads through another process, the fetch waits until the load counts as hung.
+   * @throws CacheError BAD_VALUE if the loader of this key waits for a loader that awaits this call
    */
-  private refuseOwnLoader(key: string): void {
-    const frame = this.frames.get(key);
+  private beginWait(key: string): Wait | null {
     const limit = Error.stackTraceLimit;
     Reflect.set(Error, 'stackTraceLimit', FRAMES_MAX);
-    const error = new CacheError('BAD_VALUE', `the loader of '${key}' fetches that key, and would wait for itself`);
+    const message = `the loader of '${key}' fetches that key, perhaps through other loaders, and would wait for itself`;
+    const error = new CacheError('BAD_VALUE', message);
     Reflect.set(Error, 'stackTraceLimit', limit);
-    if (frame !== undefined && String(error.stack).includes(frame)) throw error;
+    const callers: string[] | null = String(error.stack).match(/slotcacheLoad\d+_/g);
+    if (callers === null) return null;
+    const awaited = new Set([key]);
+    for (const each of awaited) {
+      const frame = this.frames.get(each);
+      if (frame === undefined) continue;
+      if (callers.includes(frame)) throw error;
+      for (const other of this.waits) if (other.callers.includes(frame)) awaited.add(other.key);
+    }
+    const wait = { key, callers };
+    this.waits.add(wait);
+    return wait;
   }
 
   /** @throws NotStored */

@@ -270,6 +270,7 @@ for (const [title, start] of Object.entries(SERVERS))
       await a.setMany(new Map([1, 2].map((id) => [id, id])), { tags: ['t'] });
       expect(await b.fetchMany([4, 1, 3, 2, 4], noted)).toEqual([-4, 1, undefined, 2, -4]);
       expect(calls.splice(0)).toEqual([[3, 4]]);
+      expect(await b.fetchMany<string | number, number>(['20', 21], () => new Map().set(20, 1).set('21', 2))).toEqual([1, 2]);
       const crossed = [a.fetchMany([5, 6, 7], noted), b.fetchMany([8, 7, 6], noted)];
       expect((await Promise.all(crossed)).flat()).toEqual([-5, -6, -7, -8, -7, -6]);
       expect(calls.flat().sort((x, y) => x - y)).toEqual([5, 6, 7, 8]);
@@ -451,7 +452,11 @@ test('a loader that would wait for itself gets an error', async () => {
   const through = (key: string, next: () => Promise<unknown>) => () => cache.fetch(key, next);
   const own = through('a', () => cache.fetch('a', () => 1));
   const later = through('b', () => sleep(150).then(through('b', async () => 1)));
-  await Promise.all([own, later].map((fetch) => expect(fetch()).rejects.toThrow('wait for itself')));
+  const load = (i: number): Promise<unknown> => cache.fetch(i, () => sleep(20).then(() => load((i + 1) % 3)));
+  const circle = [0, 1, 2].map((i) => () => load(i));
+  await Promise.all([own, later, ...circle].map((fetch) => expect(fetch()).rejects.toThrow('wait for itself')));
+  const slow = () => cache.fetch('slow', () => sleep(300, 1));
+  expect(await Promise.all([slow(), through('c', slow)(), through('d', through('c', slow))()])).toEqual([1, 1, 1]);
 });
 
 test('an expired value does not hide a refusal of the source', async () => {
