@@ -129,7 +129,9 @@ export class Part<Value> implements CachePart<Value> {
     const { entries } = this;
     // Keyv 5 takes this method for that of its own adapters, and would hide a refusal.
     if (areOfKeyv(pairs))
-      return Promise.all(pairs.map(({ key, ttl, value }) => this.set(key, value as Value, ttl).then(() => true))) as never;
+      return Promise.all(
+        pairs.map(({ key, ttl, value }) => this.set(key, value as Value, ttl).then(() => true)),
+      ) as never;
     const policy = policyOfSet(options, this.policy);
     const mistake = 'setMany() takes pairs of a key and a value, or a Map';
     demand(typeof pairs?.[Symbol.iterator] === 'function', mistake);

@@ -270,7 +270,9 @@ for (const [title, start] of Object.entries(SERVERS))
       await a.setMany(new Map([1, 2].map((id) => [id, id])), { tags: ['t'] });
       expect(await b.fetchMany([4, 1, 3, 2, 4], noted)).toEqual([-4, 1, undefined, 2, -4]);
       expect(calls.splice(0)).toEqual([[3, 4]]);
-      expect(await b.fetchMany<string | number, number>(['20', 21], () => new Map().set(20, 1).set('21', 2))).toEqual([1, 2]);
+      expect(await b.fetchMany<string | number, number>(['20', 21], () => new Map().set(20, 1).set('21', 2))).toEqual([
+        1, 2,
+      ]);
       const crossed = [a.fetchMany([5, 6, 7], noted), b.fetchMany([8, 7, 6], noted)];
       expect((await Promise.all(crossed)).flat()).toEqual([-5, -6, -7, -8, -7, -6]);
       expect(calls.flat().sort((x, y) => x - y)).toEqual([5, 6, 7, 8]);
@@ -479,14 +481,14 @@ test('a cache follows the clock and the resets of the test kit', async () => {
   const empty = server.snapshot();
   const ends = [
     () => server.advance(1001),
-    () => vi.advanceTimersByTime(1001),
+    async () => void vi.advanceTimersByTime(1001),
     () => server.flush(),
-    () => server.restore(empty),
+    async () => server.restore(empty),
   ];
   for (const end of ends) {
     await cache.set('k', 1);
     for (let i = 0; i < 5; i++) expect(await cache.get('k')).toBe(1);
-    end();
+    await end();
     expect(await cache.get('k')).toBeUndefined();
   }
   const hang = () => new Promise(() => void server.advance(3_600_000));
