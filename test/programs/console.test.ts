@@ -89,7 +89,8 @@ test('a setting has its new value and its source right after a change', async ()
   ]) {
     expect(await rowOf(name)).toMatchObject({ source: 'default' });
     await call('/changes', { verb: 'settings set', args: [name, value], options: {}, dryRun: false });
-    expect(await rowOf(name)).toEqual({ name, value, of, source: 'settings set', only: [] });
+    const choices = of === 'cluster' ? undefined : expect.arrayContaining([value, 'noeviction']);
+    expect(await rowOf(name)).toEqual({ name, value, of, choices, source: 'settings set', only: [] });
   }
 });
 
