@@ -1,6 +1,8 @@
 /**
  * The compressor and the decompressor of lzf.ts as kernels, for strings that fit into an area of the workspace. They
  * have the same results, and a test compares them. Longer strings are passed to lzf.ts.
+ *
+ * A snapshot need not have the same bytes as one of Redis, so it uses a quicker compressor for the same format.
  */
 import { copyBytes, type Bytes } from '../../base';
 import {
@@ -45,6 +47,12 @@ import { AREA_BYTES, compile, hasKernels, LZF_TABLE_AT, OUTPUT_AT, stage, worksp
 import { compress, decompress, DISTANCE_MAX, MATCH_MAX, RUN_MAX } from './lzf';
 
 const TABLE_SLOTS = 1 << 16;
+/** The quick compressor uses only so much of the table as stays in the first cache of the processor. */
+const QUICK_TABLE_BITS = 12;
+/** 2^32 divided by the golden ratio, as a signed number. */
+const SPREAD = 0x9e3779b1 | 0;
+/** The quick compressor gives up if so many bytes, and an eighth of all, have not shrunk. */
+const TRIAL_BYTES_MIN = 384;
 /** Longer matches are compared eight bytes at a time. */
 const SHORT_MATCH_MAX = 12;
 
@@ -55,16 +63,17 @@ const SHORT_MATCH_MAX = 12;
 const ORIGIN_LIMIT = 2 ** 29;
 let origin = DISTANCE_MAX;
 
-let kernels: { readonly pack: Kernel; readonly unpack: Kernel } | null = null;
+let kernels: Readonly<Record<'pack' | 'packQuickly' | 'unpack', Kernel>> | null = null;
 
 function createKernels() {
-  const [pack, unpack] = compile(compressor(), decompressor());
-  return { pack, unpack };
+  const [pack, packQuickly, unpack] = compile(compressor(), quickCompressor(), decompressor());
+  return { pack, packQuickly, unpack };
 }
 
 /**
  * Compresses like `compress` of lzf.ts, and points `into` at the result, which is valid until the next use of the
- * workspace. The result is empty if it would exceed `limit`, or if the first `trialBytes` have not shrunk.
+ * workspace. The result is empty if it would exceed `limit`.
+ * @param isExact false allows other bytes than those of Redis, and an empty result if the beginning does not shrink
  */
 export function compressByKernel(
   source: Uint8Array,
@@ -72,7 +81,7 @@ export function compressByKernel(
   end: number,
   limit: number,
   into: Bytes,
-  trialBytes = AREA_BYTES,
+  isExact = true,
 ): Bytes {
   const length = end - start;
   if (length === 0 || limit === 0) return into.set(source, start, start);
@@ -80,14 +89,16 @@ export function compressByKernel(
     const target = new Uint8Array(limit);
     return into.set(target, 0, compress(source, start, end, target, 0, limit));
   }
-  const { pack } = (kernels ??= createKernels());
+  const { pack, packQuickly } = (kernels ??= createKernels());
   const { bytes } = workspace();
   if (origin > ORIGIN_LIMIT) {
     bytes.fill(0, LZF_TABLE_AT, LZF_TABLE_AT + 4 * TABLE_SLOTS);
     origin = DISTANCE_MAX;
   }
   const at = stage(source, start, end);
-  const resultEnd = pack(at, at + length, OUTPUT_AT, OUTPUT_AT + limit, origin - at, at + trialBytes);
+  const resultEnd = isExact
+    ? pack(at, at + length, OUTPUT_AT, OUTPUT_AT + limit, origin - at)
+    : packQuickly(at, at + length, OUTPUT_AT, OUTPUT_AT + limit, origin - at, at + TRIAL_BYTES_MIN + (length >> 3));
   origin += length + DISTANCE_MAX;
   return into.set(bytes, OUTPUT_AT, resultEnd === 0 ? OUTPUT_AT : resultEnd);
 }
@@ -113,7 +124,7 @@ export function decompressByKernel(
   return true;
 }
 
-/** The locals of both functions. The first four or six are parameters; the names are those of lzf.ts. */
+/** The locals of all functions. The first four to six are parameters; the names are those of lzf.ts. */
 const LOCALS = 16;
 const [
   read,
@@ -136,7 +147,7 @@ const [
 
 /**
  * Returns the end of the result, or 0 if it does not fit. The bytes from `literals` to `read` have no match, and are not
- * written yet. The search ends at `stop`: first at the end of the trial, and then at the end of the source.
+ * written yet.
  *
  * lzf.ts checks the room at every step. Its last check implies all others, and the workspace has spare bytes.
  */
@@ -145,12 +156,7 @@ function compressor(): Routine {
   const search = loop(
     'search',
     increase(read, 1),
-    when(
-      atLeast(read, stop),
-      branchIf(atLeast(read, matchEnd), 'matches'),
-      resultIf(atLeast(add(write, lead), literals), 0),
-      set(stop, matchEnd),
-    ),
+    branchIf(atLeast(read, matchEnd), 'matches'),
     set(slot, slotOf(read)),
     set(distance, subtract(add(read, shift), load32(slot, LZF_TABLE_AT))),
     store32(slot, add(read, shift), LZF_TABLE_AT),
@@ -160,8 +166,6 @@ function compressor(): Routine {
   );
   const body = [
     set(literals, read),
-    set(lead, subtract(read, write)),
-    when(greater(stop, matchEnd), set(stop, matchEnd)),
     // No match begins at the first byte, so the search skips it.
     block(
       'matches',
@@ -173,6 +177,66 @@ function compressor(): Routine {
     when(less(length, 0), set(length, 0)),
     resultIf(greater(add(add(write, 4), add(length, shiftRight(length, Math.log2(RUN_MAX)))), targetEnd), 0),
     writeRuns(),
+    result(write),
+  ];
+  return { parameters: 5, locals32: LOCALS - 5, locals64: 0, hasResult: true, body };
+}
+
+/**
+ * Does the work of `compressor` in the manner of LZ4. It looks for four equal bytes, which one instruction hashes. A match
+ * of three would save nothing between two runs. The search ends at `stop`: first at the end of the trial, and then at the
+ * end of the source.
+ */
+function quickCompressor(): Routine {
+  const matchEnd = subtract(end, 4);
+  const remember = (address: Code): Code => [
+    set(head, load32(address)),
+    set(slot, shiftLeft(shiftRight(multiply(head, SPREAD), 32 - QUICK_TABLE_BITS), 2)),
+    set(known, load32(slot, LZF_TABLE_AT)),
+    store32(slot, add(address, shift), LZF_TABLE_AT),
+  ];
+  const search = loop(
+    'search',
+    increase(read, 1),
+    when(
+      greater(read, stop),
+      branchIf(greater(read, matchEnd), 'matches'),
+      resultIf(atLeast(add(write, lead), literals), 0),
+      set(stop, matchEnd),
+    ),
+    remember(read),
+    set(known, subtract(known, shift)),
+    set(distance, subtract(read, known)),
+    branchIf(greater(distance, DISTANCE_MAX), 'search'),
+    branchIf(unequal(load32(known), head), 'search'),
+  );
+  const measure = [
+    set(length, 4),
+    set(most, subtract(end, read)),
+    when(greater(most, MATCH_MAX), set(most, MATCH_MAX)),
+    extendMatch(),
+  ];
+  const body = [
+    set(literals, read),
+    set(lead, subtract(read, write)),
+    when(greater(stop, matchEnd), set(stop, matchEnd)),
+    increase(read, -1),
+    block(
+      'matches',
+      loop(
+        'match',
+        search,
+        measure,
+        writeRuns(),
+        writeMatch(),
+        set(read, subtract(literals, 1)),
+        remember(read),
+        branch('match'),
+      ),
+    ),
+    set(read, end),
+    writeRuns(),
+    resultIf(greater(write, targetEnd), 0),
     result(write),
   ];
   return { parameters: 6, locals32: LOCALS - 6, locals64: 0, hasResult: true, body };
@@ -208,21 +272,28 @@ function measureMatch(): Code {
     set(length, i),
     branchIf(unequal(load8(known, i), load8(read, i)), 'measured'),
   ];
-  const difference = xor64(load64(add(known, length)), load64(add(read, length)));
   return [
     block(
       'measured',
       Array.from({ length: SHORT_MATCH_MAX - 2 }, (_, i) => compareByte(3 + i)),
       setMost(),
-      loop(
-        'compare',
-        set(equalBytes, shiftRight(low32(trailingZeros64(difference)), 3)),
-        increase(length, equalBytes),
-        branchIf(and(equal(equalBytes, 8), less(length, most)), 'compare'),
-      ),
-      when(greater(length, most), set(length, most)),
+      extendMatch(),
     ),
     when(greater(add(read, length), subtract(end, 2)), setMost(), when(greater(length, most), set(length, most))),
+  ];
+}
+
+/** Adds to `length` the equal bytes that follow, up to `most`. */
+function extendMatch(): Code {
+  const difference = xor64(load64(add(known, length)), load64(add(read, length)));
+  return [
+    loop(
+      'compare',
+      set(equalBytes, shiftRight(low32(trailingZeros64(difference)), 3)),
+      increase(length, equalBytes),
+      branchIf(and(equal(equalBytes, 8), less(length, most)), 'compare'),
+    ),
+    when(greater(length, most), set(length, most)),
   ];
 }
 

@@ -15,8 +15,6 @@ import * as rdb from './format';
 const INTEGER_TEXT_MAX = 11;
 /** In a snapshot, longer strings are not compressed, because this would take longer than a slice may. */
 export const QUICK_BYTES_MAX = 64 * 1024;
-/** In a snapshot, a string stays as it is if so many bytes, and an eighth of all, have not shrunk. */
-const TRIAL_BYTES_MIN = 384;
 
 const EIGHT_BYTES = 8;
 const number = new DataView(new ArrayBuffer(EIGHT_BYTES));
@@ -26,8 +24,8 @@ export class RdbWriter {
   /** Whether strings may be compressed (`rdbcompression`). */
   compresses = true;
   /**
-   * Whether strings of any length are compressed to the same bytes as in Redis. Otherwise the compressor gives
-   * up early, and long strings are not compressed.
+   * Whether strings of any length are compressed to the same bytes as in Redis. Otherwise a quicker compressor
+   * is used, and long strings are not compressed.
    */
   isExact = true;
   /** The RDB version to write: RDB_VERSION_MIN to RDB_VERSION_PACKED_SETS. */
@@ -124,8 +122,7 @@ export class RdbWriter {
   /** Writes a compressed string. If this does not save enough, writes nothing and returns false. */
   private compressed(buffer: Uint8Array, start: number, end: number): boolean {
     const limit = end - start - rdb.COMPRESSION_GAIN_BYTES;
-    const trialBytes = this.isExact ? QUICK_BYTES_MAX : TRIAL_BYTES_MIN + ((end - start) >> 3);
-    const result = compressByKernel(buffer, start, end, limit, this.result, trialBytes);
+    const result = compressByKernel(buffer, start, end, limit, this.result, this.isExact);
     const { length } = result;
     if (length > 0) {
       this.byte(rdb.COMPRESSED);

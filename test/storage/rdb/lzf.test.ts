@@ -25,6 +25,9 @@ function compressed(source: Uint8Array, limit: number): Buffer | null {
   expectGuards(target, limit);
   const other = compressByKernel(shifted, BEFORE, BEFORE + source.length, limit, new Bytes());
   expect(other.toLatin1()).toBe(target.toString('latin1', BEFORE, BEFORE + length));
+  const quick = compressByKernel(shifted, BEFORE, BEFORE + source.length, limit, new Bytes(), false).copy();
+  expect(quick.length).toBeLessThanOrEqual(limit);
+  if (quick.length > 0) expect(decompressed(quick, source.length)?.equals(source)).toBe(true);
   return length === 0 ? null : Buffer.from(target.subarray(BEFORE, BEFORE + length));
 }
 
@@ -112,15 +115,20 @@ describe('LZF', () => {
     expect(compressed(source, source.length)).toEqual(first);
   });
 
-  test('gives up if the bytes of the trial have not shrunk, and otherwise has the same result', () => {
-    const noise = createHash('shake128', { outputLength: 500 }).digest();
-    const tried = (source: Buffer, trialBytes: number) =>
-      compressByKernel(source, 0, source.length, source.length, new Bytes(), trialBytes).copy();
-    const late = Buffer.concat([noise, Buffer.alloc(500), Buffer.from(noise).reverse()]);
-    expect(tried(late, 499)).toHaveLength(0);
-    expect(tried(late, 600)).toEqual(compressed(late, late.length));
-    const early = Buffer.concat([Buffer.alloc(100), noise]);
-    expect(tried(early, 499)).toEqual(compressed(early, early.length));
+  test('the quick compressor gives up if the first bytes have not shrunk', () => {
+    const noise = createHash('shake128', { outputLength: 1000 }).digest();
+    const tried = (...parts: Buffer[]) => {
+      const source = Buffer.concat(parts);
+      return compressByKernel(source, 0, source.length, source.length, new Bytes(), false).length;
+    };
+    expect(tried(noise, Buffer.alloc(1000))).toBe(0);
+    for (const length of [
+      tried(Buffer.alloc(1000), noise),
+      tried(noise.subarray(500), Buffer.alloc(1000), noise.subarray(0, 500)),
+    ]) {
+      expect(length).toBeGreaterThan(1000);
+      expect(length).toBeLessThan(1100);
+    }
   });
 
   test('reaches back 8,192 bytes and copies up to 264', () => {
