@@ -31,11 +31,12 @@ export function persistenceFields(node: DataNode): Fields {
   const run = saves.running ?? rewrites.running ?? node.replication.syncs.run;
   const state = fileStateFields(node);
   const secondsOf = (beganMs: number): number => Math.floor((node.world.clock.monotonicMs() - beganMs) / 1000);
+  const memoryBytes = run?.memoryBytes ?? 0;
   return {
     loading: state.loading,
     async_loading: state.async_loading,
-    current_cow_peak: run?.preImageBytes ?? 0,
-    current_cow_size: run?.memoryBytes ?? 0,
+    current_cow_peak: Math.max(run?.preImageBytes ?? 0, memoryBytes),
+    current_cow_size: memoryBytes,
     current_cow_size_age: 0,
     current_fork_perc: fixed(run === null || run.keysTotal === 0 ? 0 : (run.keysDone * 100) / run.keysTotal),
     current_save_keys_processed: run?.keysDone ?? 0,

@@ -14,7 +14,8 @@ import type { Turn } from '../../../net';
 import type { Throttle } from '../memory/throttle';
 import type { Statistics } from '../statistics';
 
-const SLICE_MS_MIN = 0.025;
+/** Polling the sockets between two slices takes several microseconds, which shorter slices would pay too often. */
+const SLICE_MS_MIN = 0.035;
 const SLICE_MS_MAX = 2;
 /** Without clients, a slice is so long that polling the sockets costs next to nothing. */
 const IDLE_SLICE_MS = 0.15;
@@ -56,6 +57,9 @@ export class SnapshotRun {
   private period: { readonly beganMs: number; readonly commands: number };
   /** Whether the last period had a command. */
   private hasClients = true;
+  /** The resident memory of the process and the memory of the keyspace at the beginning. */
+  private readonly before: { readonly residentBytes: number; readonly arenaBytes: number };
+  private grownBytesMax = 0;
   private readonly isTimeUp = (): boolean => this.node.world.clock.monotonicMs() >= this.sliceEndMs;
   private readonly runSlice = (): void => this.slice();
 
@@ -76,8 +80,13 @@ export class SnapshotRun {
     const { clock, timers } = node.world;
     this.beganMs = clock.monotonicMs();
     this.period = { beganMs: this.beganMs, commands: node.statistics.commands };
+    this.before = {
+      residentBytes: node.world.memory?.residentBytes() ?? 0,
+      arenaBytes: node.keyspace.arena.committedBytes,
+    };
     this.snapshot = begin((error) => {
       if (this.isOver) return;
+      this.measureGrowth();
       this.isOver = true;
       done(error);
     });
@@ -107,12 +116,24 @@ export class SnapshotRun {
   }
 
   get memoryBytes(): number {
-    return this.snapshot.memoryBytes ?? 0;
+    return Math.max(this.snapshot.memoryBytes ?? 0, this.measureGrowth());
   }
 
   /** The peak of `memoryBytes`. */
   get preImageBytes(): number {
-    return this.snapshot.preImageBytes;
+    return Math.max(this.snapshot.preImageBytes, this.grownBytesMax);
+  }
+
+  /**
+   * Returns how much the process has grown, apart from new data. A snapshot can count only what it still holds, but its
+   * garbage and its released buffers stay resident too. Memory that was resident before shows only in its own count.
+   */
+  private measureGrowth(): number {
+    const { before, node } = this;
+    const dataBytes = Math.max(0, node.keyspace.arena.committedBytes - before.arenaBytes);
+    const grownBytes = (node.world.memory?.residentBytes() ?? 0) - before.residentBytes - dataBytes;
+    this.grownBytesMax = Math.max(this.grownBytesMax, grownBytes);
+    return grownBytes;
   }
 
   /** Gives up, and does not call `done`. */
@@ -148,6 +169,7 @@ export class SnapshotRun {
     const count = commands - this.period.commands;
     if (!isPressed && count >= LIGHT_LOAD.commandsMin && count <= LIGHT_LOAD.commandsMax) this.snapshot.freeCore?.();
     this.hasClients = count > 0;
+    this.measureGrowth();
     this.period = { beganMs: nowMs, commands };
   }
 }
