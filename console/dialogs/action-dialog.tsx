@@ -98,7 +98,7 @@ export function ActionDialog({ action, fixed: given = {}, initial = {} }: Openin
               </button>
             )}
             <button type="button" class="button" onClick={close}>
-              Close
+              {result === null && !sending.isBusy ? 'Cancel' : 'Close'}
             </button>
             {result === null && review?.request !== null && (
               <button

@@ -14,8 +14,9 @@ import type { ConfigClient } from './control/client';
 
 /** A longer prefix is listed from this share of the shorter one on, and replaces that from the second share on. */
 const PREFIX_SHARES = { listed: 0.1, replacing: 0.9 };
-/** Unless an application is known to have sent it, such a command comes from a daemon. */
-const OF_DAEMONS = /^(?:AUTH|CLIENT|CONFIG|HELLO|INFO|PING|PSYNC|REPLCONF|SELECT|SLOTCACHE|SLOWLOG)\b/;
+/** Unless an application is known to have sent it, such a command comes from a daemon or the console. */
+export const OF_DAEMONS =
+  /^(?:AUTH|CLIENT|CONFIG|HELLO|INFO|MEMORY USAGE|PING|PSYNC|REPLCONF|SELECT|SLOTCACHE|SLOWLOG)\b/;
 
 /** Its texts are not escaped. `user` is '' if the sender is unknown; `address` may then be that of a proxy. */
 export type SlowRow = Readonly<

@@ -98,6 +98,41 @@ describe.each(['direct', 'cluster'])('a client at a proxy, and a %s client', (wa
   });
 });
 
+// Only Linux has further loopback addresses by default.
+test.runIf(process.platform === 'linux')('MONITOR shows what a proxy on another host sends about data', async () => {
+  const cluster = await startCluster({ configs: 1, groups: 1 });
+  onTestFinished(() => cluster.stop());
+  await cluster.control('USER', 'SET', 'zoë', 'on', '>first', '~*', '+@all');
+  await cluster.settled();
+  const text = await monitorAt(cluster.port);
+  const link = connect({ host: '127.0.0.1', port: cluster.node('1 master').port, localAddress: '127.0.23.2' });
+  onTestFinished(() => void link.destroy());
+  link.resume().write('SLOTCACHE LINK\r\nPING\r\nINFO\r\nSET other 1\r\nKEYS end\r\n');
+  await expect.poll(text).toContain('"end"');
+  expect(text().match(/(?<=\[0 127\.0\.23\.2:\d+] ")\w+/g)).toEqual(['SET', 'KEYS']);
+});
+
+test('the admin user is in neither the load nor the slow log of a proxy', async () => {
+  const proxySettings = { 'admin-user': 'yes', requirepass: 'secret', 'slowlog-log-slower-than': 0 };
+  const cluster = await startCluster({ configs: 1, groups: 1, proxySettings });
+  onTestFinished(() => cluster.stop());
+  await cluster.control('USER', 'SET', 'zoë', 'on', '>first', '~*', '+@all');
+  await cluster.settled();
+  const logins = { 'slotcache-admin': 'secret', zoë: 'first' };
+  const client = await Client.connect({ host: '127.0.0.1', port: cluster.port }, realTimers);
+  onTestFinished(() => client.close());
+  const shownKeys = async (): Promise<Set<string>[]> => {
+    for (const [user, password] of Object.entries(logins)) {
+      await client.command('AUTH', user, password);
+      await Promise.all(Array.from({ length: 10 }, () => client.command('GET', `key-of-${password}`)));
+    }
+    const lists = [await client.command('PROXY', 'HOTKEYS'), await client.command('PROXY', 'SLOWLOG', 100)];
+    return lists.map((list) => new Set(String(list).match(/key-of-\w+/g)));
+  };
+  // Hot keys are forgotten after half a second, which a busy machine may need for the replies.
+  await expect.poll(shownKeys).toEqual([new Set(['key-of-first']), new Set(['key-of-first'])]);
+});
+
 async function monitorAt(port: number): Promise<() => string> {
   const socket = connect(port, '127.0.0.1');
   onTestFinished(() => void socket.destroy());

@@ -199,7 +199,7 @@ export const SLOTCACHE_COMMANDS = {
     usage: '',
     flags: 'admin noscript no_multi loading stale',
     reply: 'OK',
-    does: 'Like MONITOR, for the applications that have come without a proxy. Each line is a push.',
+    does: 'Like MONITOR, for the applications that have come without a proxy or through one on another host. Each line is a push.',
     since: '7.2.0',
     notInRedis: true,
     cost: 'O(1)',

@@ -183,7 +183,10 @@ export class Dispatch {
 
   private sample(session: Session, spec: CommandSpec, command: ReceivedCommand): void {
     const { replySource } = this;
-    const sample = this.node.load.sample(session.actsFor ?? session, session.database, spec, command);
+    const { load, users } = this.node;
+    // The admin user is the cluster's own tool. Otherwise an open console would be listed as the busiest client.
+    if (session.user === users.adminUser) return load.skip();
+    const sample = load.sample(session.actsFor ?? session, session.database, spec, command);
     if (sample === null) return;
     if (typeof replySource === 'number') sample.replyBytes = replySource;
     else replySource.measureReply(sample);

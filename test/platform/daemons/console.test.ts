@@ -336,7 +336,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
     await visitor.fill({ Account: 'carol', Role: 'admin' });
     await visitor.press('Add account');
     await visitor.sees('exists already');
-    await visitor.press('Close');
+    await visitor.press('Cancel');
     expect(await testbed.call('GET /accounts')).toContainEqual(
       expect.objectContaining({ name: 'carol', role: 'viewer' }),
     );

@@ -57,7 +57,7 @@ test.skipIf(CHROMIUM === '')('after npm start: keys, a killed master, a new grou
   await visitor.fill({ Setting: 'down-after-ms', Value: 'banana' });
   await visitor.press('Show plan');
   await visitor.sees('down-after-ms is 300 to 600000');
-  await visitor.press('Close');
+  await visitor.press('Cancel');
   await change(visitor, 'Change shape', { Groups: '3' }, /moves to group 3/);
   await timed('a new group', visitor.sees('3 groups'));
   await cluster.says(/SHAPE BALANCED/);

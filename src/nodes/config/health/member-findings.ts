@@ -12,7 +12,8 @@ import type { ConfigState } from '../state/state';
 import { about, certificateFinding, type MakeFinding, type Subject } from './finding';
 
 const NEARLY_FULL_SHARE = 0.9;
-const MORE_MEMORY = "Raise its maxmemory, add a group, or choose a maxmemory-policy that begins with 'allkeys'.";
+const MORE_MEMORY =
+  "'slotcache keys largest' shows what fills it. If all that is wanted, raise its maxmemory, add a group, or choose a maxmemory-policy that begins with 'allkeys'.";
 const MORE_DISK = 'Make room on its disk, and check that it may write to its dir.';
 const WATCH_LOGIN = { password: 'server-password of the config servers', tls: 'their tls-servers' };
 const MASTER_LOGIN = { password: 'masterauth of the replica', tls: 'tls-replication of the replica' };

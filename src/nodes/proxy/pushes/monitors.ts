@@ -1,11 +1,11 @@
 /**
  * Monitors: the clients that have sent MONITOR. They see each command when the proxy accepts it, also those of other
- * workers. Clients that have come without a proxy are seen by their masters, which pass the lines on while anybody listens.
+ * workers. The masters see the clients that have come without a proxy or through a proxy on another host, and pass those lines
+ * on while anybody listens. Proxies cannot ask each other, because they know no password of a user.
  */
 import { asBuffer, ignore } from '../../../base';
 import { FLAG_ADMIN, type CommandArguments, type CommandSpec } from '../../../commands';
 import { monitorLine } from '../../../parts/sessions';
-import { hasDirectClients } from '../../../parts/views';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { PushLinks } from '../servers/push-links';
@@ -31,7 +31,9 @@ export class Monitors {
   }
 
   viewChanged(): void {
-    this.links.setWanted(this.sessions.size > 0 && hasDirectClients(this.node.router.view));
+    const { isFollower, router } = this.node;
+    const hasOtherClients = isFollower && router.view.groups.some(({ engine }) => engine === 'slotcache');
+    this.links.setWanted(this.sessions.size > 0 && hasOtherClients);
     this.links.follow();
   }
 

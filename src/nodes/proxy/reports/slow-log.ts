@@ -2,8 +2,10 @@
  * SlowLog: the commands whose reply came late over a shared connection, with the time of each stage.
  *
  * All commands behind a slow one are late too. So only a limited number is recorded per second.
+ * Those of the admin user are left out, because one scan of the console would push out all entries of the applications.
  */
 import { commands, resolve } from '../../../commands';
+import { ADMIN_USER } from '../../../parts/acl';
 import { SlowCommands, type StartedCommand } from '../../../parts/sessions';
 import type { Ticket } from '../clients/ticket';
 import type { Pipeline } from '../servers/pipeline';
@@ -32,7 +34,7 @@ export class SlowLog extends SlowCommands<SlowRequest> {
 
   /** Records the command whose reply is being read. */
   record({ client, receivedMs }: Ticket, { answered, id, log }: Pipeline, nowMs: number): void {
-    if (client === null || this.recordsLeft-- <= 0) return;
+    if (client === null || client.user?.name === ADMIN_USER || this.recordsLeft-- <= 0) return;
     const command = log.commandAt(answered);
     const { queuedMs, sentMs } = log.writeOf(answered);
     const stages = {

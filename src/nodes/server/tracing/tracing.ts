@@ -8,6 +8,7 @@ import {
   FLAG_RUNS_SCRIPT,
   FLAG_SKIP_MONITOR,
   FLAG_SKIP_SLOWLOG,
+  hostIn,
   type CommandArguments,
   type CommandSpec,
 } from '../../../commands';
@@ -96,7 +97,7 @@ export class Tracing {
     const line = monitorLine(node, `${session.database.index} ${client}`, spec, args);
     for (const monitor of this.monitors) {
       const isHidden = monitor.isLink
-        ? !isDirectClient(node, session)
+        ? !isDirectClient(node, session) && !isFromOtherProxy(monitor, session, spec)
         : spec.name.startsWith('SLOTCACHE') && isOfCluster(node.users, monitor);
       const writer = isHidden ? null : node.pushes.to(monitor, line.length);
       if (monitor.isLink) writer?.push(1);
@@ -112,6 +113,16 @@ export class Tracing {
       this.tracking.clients.size > 0 ||
       this.hotKeys?.isActive === true;
   }
+}
+
+/**
+ * Whether a command has come through a proxy on another host than that of the monitor. A proxy also asks its own questions, so
+ * only commands about data count. The workers of a proxy have nothing in common here but their host.
+ */
+function isFromOtherProxy(monitor: Session, session: Session, spec: CommandSpec): boolean {
+  const isAboutData = spec.isWrite || (spec.flags & (FLAG_READONLY | FLAG_RUNS_SCRIPT)) !== 0;
+  if (!session.isLink || !isAboutData) return false;
+  return hostIn(session.connection.remoteAddress) !== hostIn(monitor.connection.remoteAddress);
 }
 
 /** The slow commands of a data node, including scripts that run in several slices. */

@@ -5,6 +5,7 @@
 import * as v from 'valibot';
 import { groupBy } from '../../../base';
 import { nameAndKeyIn } from '../../../commands';
+import { OF_DAEMONS } from '../../../operations/load';
 import { isOwnCheck } from '../clusters/probe-keys';
 import { nodesOf } from '../clusters/records';
 import type { SlowCommand, SlowCommandGroup, SlowCommands } from './answers';
@@ -40,7 +41,8 @@ export async function readSlowCommands(nodes: Nodes): Promise<SlowCommands> {
     .flatMap(({ answer, node }) =>
       answer.map(({ words, ...entry }) => ({ node: node.id, ...entry, ...nameAndKeyOf(words) })),
     )
-    .filter(({ key }) => !isOwnCheck(key))
+    // Only the entry of a proxy has phases, and is known to be that of an application.
+    .filter(({ command, key, phases }) => !isOwnCheck(key) && (phases !== undefined || !OF_DAEMONS.test(command)))
     .sort((a, b) => b.atMs - a.atMs || b.durationMs - a.durationMs);
   return {
     commands: newest.slice(0, COMMANDS_MAX),

@@ -67,8 +67,10 @@ export function silenceText(silent: readonly string[], holdings: readonly Holdin
   return [
     `These machines do not answer: ${silent.join(', ')}. ${holdingsText(holdings)}.`,
     "Start them. If they have new addresses, see 'slotcache node --help' for 'rename'.",
-    "If they are lost for good, 'slotcache machines recover --force' continues with the data of the others. That is wrong if they only cannot be reached from here: they may still serve, and the cluster would be split.",
-    ...(survivor === null ? [] : [`'slotcache backups create FILE --survivor ${survivor}' saves those first.`]),
+    "If they are lost for good, 'slotcache machines recover --force' continues with the machines that answer. That is wrong if the silent ones only cannot be reached from here: they may still serve, and the cluster would be split.",
+    ...(survivor === null
+      ? []
+      : [`'slotcache backups create FILE --survivor ${survivor}' saves the remaining data first.`]),
   ].join('\n');
 }
 

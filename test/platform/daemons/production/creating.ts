@@ -46,7 +46,7 @@ export function creatingChapter(stage: Stage) {
       .first()
       .click();
     await expect.poll(() => visitor.page.locator('dialog [name=cluster]').inputValue()).toBe('pages');
-    await visitor.press('Close');
+    await visitor.press('Cancel');
 
     // Half of the slots move. The only config server is a risk, but not one that this plan causes.
     const { moved, steps, warnings } = await testbed.call('POST /plans/set', { name: 'pages', groups: 2 });
