@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { createRequire } from 'node:module';
 import { createServer, type AddressInfo } from 'node:net';
 import { pipeline, type Duplex } from 'node:stream';
-import { ignore, KIB, MIB, packagePath, realTimers, testBeds, type TestBedLink } from '../base';
+import { CacheError, ignore, KIB, MIB, packagePath, realTimers, testBeds, type TestBedLink } from '../base';
 import type { Server } from '../parts/external/connect';
 import type { Checked } from './options';
 
@@ -67,10 +67,20 @@ export class PrivateServer {
   }
 }
 
+/** A standalone build may have only those files of the package that its application imports. */
+function loadKit(): { startServer: (options: object) => Promise<Kit> } {
+  try {
+    const path = packagePath('dist/testing/index.cjs');
+    return createRequire(path)(path) as ReturnType<typeof loadKit>;
+  } catch (cause) {
+    const needs = 'a private cache, which is the default under a test runner, needs the whole package slotcache';
+    throw new CacheError('FILE_FAILED', `${needs}: deploy that, or give private: false`, { cause });
+  }
+}
+
 /** A port of the kit would keep the process alive, so this one passes its connections on. */
 async function start() {
-  const path = packagePath('dist/testing/index.cjs');
-  const { startServer } = createRequire(path)(path) as { startServer: (options: object) => Promise<Kit> };
+  const { startServer } = loadKit();
   const password = randomUUID();
   const settings = { port: 0, requirepass: password, 'maxmemory-policy': 'allkeys-s3fifo', followFakeTimers: true };
   const kit = await startServer(settings);

@@ -66,7 +66,7 @@ export const CLASSIC = {
     export const dynamic = 'force-dynamic';
     let cache;
     export async function GET() {
-      cache ??= openCache({ project: 'site', name: 'own', lingerMs: 1 });
+      cache ??= openCache({ project: 'site', name: 'own', private: false, lingerMs: 1 });
       return new Response('<i>' + (await (await cache).fetch('k', () => ask('own'))) + '</i>');
     }`,
   'pages/props/[name].js': `
