@@ -13,9 +13,17 @@ import { placeOf, warningsOf, type SharedCacheOptions } from './options';
 import { startRelay } from './relay';
 import { isOutage, keepingAlive, Remote } from './remote';
 
-export interface OpenRedisOptions extends Pick<SharedCacheOptions, 'url' | 'tls' | 'private' | 'lingerMs'> {
+export interface OpenRedisOptions {
   /** The name of your application. All programs of one user that give the same project share a local server. At a `url`, it does not change the keys. */
   readonly project?: string | undefined;
+  /** A cluster or a Redis in place of the local server. The default comes from the environment, as for `openCache`. With `false`, that is ignored. */
+  readonly url?: string | false | undefined;
+  /** Options such as `ca` for the TLS of the clients. */
+  readonly tls?: SharedCacheOptions['tls'];
+  /** An empty local server that ends with this process. It is the default under a test runner, unless there is a `url`. It does not follow fake timers. */
+  readonly private?: boolean | undefined;
+  /** How long a local server that this process starts outlives its last user. The default is two minutes. */
+  readonly lingerMs?: number | undefined;
 }
 
 /** The options for each client. Add your own to a copy, as in `{ ...redis.ioredis, lazyConnect: true }`. */
