@@ -58,16 +58,16 @@ export class Entries {
     this.loads = new Loads(this);
   }
 
-  /** Returns undefined unless this process can answer by itself. */
-  nearValueOf(key: string, policy: Policy): unknown {
+  /** Returns null unless this process can answer by itself. */
+  nearAnswerOf(key: string, policy: Policy): Promise<unknown> | null {
     const nowMs = this.link.clock.wallMs();
     const stored = this.copies.get(key, nowMs);
-    if (stored === null || stored.version !== policy.version) return undefined;
+    if (stored === null || stored.version !== policy.version) return null;
     const tagging = taggingUnder(policy, stored.tagging);
-    if (tagging === null ? hasTags(policy) : !this.tags.areKnownUnchanged(tagging, nowMs)) return undefined;
-    const value = stored.read();
-    if (value !== undefined) this.events.hit(key, true);
-    return value;
+    if (tagging === null ? hasTags(policy) : !this.tags.areKnownUnchanged(tagging, nowMs)) return null;
+    const answer = stored.answer();
+    if (answer !== null) this.events.hit(key, true);
+    return answer;
   }
 
   /** With `fetch`, it also returns a value within `staleMs`, and reloads it. */

@@ -76,10 +76,15 @@ export class Part<Value> implements CachePart<Value> {
     };
   }
 
-  async get(given: Key): Promise<Value | undefined> {
-    const key = this.keyOf(given);
-    const value = this.entries.nearValueOf(key, this.policy);
-    return (value === undefined ? this.entries.read(key, this.policy, null) : value) as Value | undefined;
+  /** This and `fetch` are not `async`, which would make a new promise for each hot read. */
+  get(given: Key): Promise<Value | undefined> {
+    const { entries, policy } = this;
+    try {
+      const key = this.keyOf(given);
+      return (entries.nearAnswerOf(key, policy) ?? entries.read(key, policy, null)) as Promise<Value | undefined>;
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
   }
 
   async getMany(keys: readonly Key[]): Promise<(Value | undefined)[]> {
@@ -91,14 +96,17 @@ export class Part<Value> implements CachePart<Value> {
     return this.entries.has(this.keyOf(key), this.policy);
   }
 
-  async fetch<Loaded>(given: Key, load: Load, options?: number | FetchOptions<never>): Promise<Loaded> {
-    const key = this.keyOf(given);
-    const policy = policyOfFetch(options, this.policy);
-    demand(typeof load === 'function', 'fetch() takes a key, and a function that loads its value');
-    // A function without `await` is faster.
-    const value = this.entries.nearValueOf(key, policy);
-    if (value !== undefined) return value as Loaded;
-    return this.entries.fetch({ key, load, policy, askedMs: realClock.monotonicMs() }) as Loaded;
+  fetch<Loaded>(given: Key, load: Load, options?: number | FetchOptions<never>): Promise<Loaded> {
+    const { entries } = this;
+    try {
+      const key = this.keyOf(given);
+      const policy = policyOfFetch(options, this.policy);
+      demand(typeof load === 'function', 'fetch() takes a key, and a function that loads its value');
+      const answer = entries.nearAnswerOf(key, policy);
+      return (answer ?? entries.fetch({ key, load, policy, askedMs: realClock.monotonicMs() })) as Promise<Loaded>;
+    } catch (error) {
+      return Promise.reject(error as Error);
+    }
   }
 
   async fetchMany<Given extends Key, Loaded>(
@@ -113,8 +121,8 @@ export class Part<Value> implements CachePart<Value> {
     const batch = new Batch(given, load);
     const askedMs = realClock.monotonicMs();
     const values = keys.map((key, i) => {
-      const value = entries.nearValueOf(key, policy);
-      if (value !== undefined) return Promise.resolve(value);
+      const answer = entries.nearAnswerOf(key, policy);
+      if (answer !== null) return answer;
       const onWait = batch.expect(i);
       return entries.fetch({ key, load: (signal) => batch.load(i, signal), policy, askedMs, onWait }).finally(onWait);
     });

@@ -19,6 +19,7 @@ import { randomUUID } from 'node:crypto';
 import { HOUR_MS, realClock } from '../base';
 import type { CommandArgument, Reply } from '../resp';
 import type { Copies } from './copies';
+import type { Link } from './link';
 
 /** Eight hexadecimal digits of the epoch, and fifteen decimal ones of the count. Stamps of one epoch can be compared as text. */
 export type Stamp = string;
@@ -36,6 +37,8 @@ const CELLS = `${COUNTER}-cells`;
 const MARK = `${COUNTER}:`;
 /** Most loads are shorter. A mark that ends too early is made again from its cell. */
 export const MARK_MS_MIN = 500;
+/** The server does nothing else during a script. */
+const BATCH_TAGS_MAX = 200;
 
 /** As values, stamps follow the two characters `s:`. The key of the cells begins with the stamp of its creation. */
 const EPOCH_END = 2 + EPOCH_LENGTH;
@@ -66,6 +69,8 @@ for i = 3, #KEYS do
   stamps[i - 1] = mark
 end
 return stamps`;
+/** As bytes, it need not be encoded for each load. A local server has GETEX, whose keys it does not track, and so need not invalidate. */
+const KEEP = { anywhere: Buffer.from(KEEP_SCRIPT), local: Buffer.from(KEEP_SCRIPT.replaceAll("'GET'", "'GETEX'")) };
 /** ARGV has the wall time. The deletion is the first write, because a full server lets a script go on after that. */
 const INVALIDATE_SCRIPT = `${PRELUDE}
 redis.call('DEL', KEYS[3])
@@ -76,6 +81,7 @@ if first then redis.call('SETRANGE', KEYS[2], cellOf(KEYS[3]), digits) end`;
 
 interface TagHost {
   nameOf(key: string): string;
+  readonly link: Link;
   readonly copies: Copies;
   isInDoubt(key: string): boolean;
   send(...words: CommandArgument[]): Promise<Reply>;
@@ -83,6 +89,9 @@ interface TagHost {
 }
 
 export class Tags {
+  /** The loads that will share one request for their stamp, by the time that their marks must stay. */
+  private readonly beginning = new Map<number | undefined, { tags: Set<string>; stamp: Promise<Stamp | null> }>();
+
   constructor(private readonly host: TagHost) {}
 
   /** Whether the copies of this process prove that a value is valid. */
@@ -125,8 +134,20 @@ export class Tags {
   }
 
   /** Returns the stamp for a load. Its tags get their marks now, so that no other tag of their cells can void it. */
-  async begin(tags: readonly string[], keptMs?: number): Promise<Stamp | null> {
-    return (await this.keep(tags, keptMs).catch(this.host.report))?.[0] ?? null;
+  begin(tags: readonly string[], keptMs?: number): Promise<Stamp | null> {
+    const { beginning } = this;
+    const batch = beginning.get(keptMs);
+    if (batch !== undefined && batch.tags.size + tags.length <= BATCH_TAGS_MAX) {
+      for (const tag of tags) batch.tags.add(tag);
+      return batch.stamp;
+    }
+    const all = new Set(tags);
+    const stamp = Promise.resolve().then(async () => {
+      beginning.delete(keptMs);
+      return (await this.keep([...all], keptMs).catch(this.host.report))?.[0] ?? null;
+    });
+    beginning.set(keptMs, { tags: all, stamp });
+    return stamp;
   }
 
   /** Prepares the marks for a loaded value. Returns false if it must not be stored, because it has overlapped an invalidation. */
@@ -140,7 +161,8 @@ export class Tags {
     const names = [COUNTER, CELLS, ...tags.map(markOf)].map((key) => this.host.nameOf(key));
     const counter = `s:${newEpoch()}${String(Math.floor(realClock.wallMs())).padStart(COUNT_LENGTH, '0')}`;
     const ms = keptMs === undefined ? 0 : Math.max(Math.ceil(keptMs), MARK_MS_MIN);
-    const stamps = (await this.host.send('EVAL', KEEP_SCRIPT, names.length, ...names, counter, ms)) as Buffer[];
+    const script = this.host.link.local === null ? KEEP.anywhere : KEEP.local;
+    const stamps = (await this.host.send('EVAL', script, names.length, ...names, counter, ms)) as Buffer[];
     return stamps.map((stamp) => stamp.toString('latin1', 2));
   }
 

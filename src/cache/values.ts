@@ -23,6 +23,7 @@ export const HEAD_BYTES_MAX = 20;
 const LONE_SURROGATE = /\p{Surrogate}/u;
 /** Only deeper values are searched for cycles, which costs time. */
 const USUAL_DEPTH_MAX = 32;
+const PROMISE_BYTES = 48;
 
 export function isText(value: unknown): value is string {
   return typeof value === 'string' && !LONE_SURROGATE.test(value);
@@ -90,8 +91,11 @@ class Inspection {
     const names = Object.keys(parts);
     let isJson = !Array.isArray(parts) || names.length === parts.length;
     for (const name of names) {
+      const part = parts[name];
+      // Most parts are of these kinds, which need no path.
+      if (typeof part === 'string' || (typeof part === 'number' && part > 0 && part < Infinity)) continue;
       this.path.push(name);
-      if (!this.isJson(parts[name])) isJson = false;
+      if (!this.isJson(part)) isJson = false;
       this.path.pop();
     }
     return isJson;
@@ -111,6 +115,7 @@ export class Stored {
   /** An estimate of what it takes on the heap. */
   bytes: number;
   private form: 'text' | 'template' | 'shared' = 'text';
+  private sharedAnswer: Promise<unknown> | null = null;
 
   private constructor(
     private readonly format: string,
@@ -167,6 +172,13 @@ export class Stored {
     return this.form === 'shared' ? this.data : this.form === 'template' ? copyOf(this.data) : this.decode();
   }
 
+  /** The result of `read` as a promise, or null. Readers of a frozen value share that too, so their reads allocate nothing. */
+  answer(): Promise<unknown> | null {
+    if (this.form === 'shared') return (this.sharedAnswer ??= Promise.resolve(this.data));
+    const value = this.read();
+    return value === undefined ? null : Promise.resolve(value);
+  }
+
   /**
    * Keeps the value as objects from now on, which makes reads faster and takes more memory. A value that `copyOf` does not
    * know stays text, and so does one that would take more than `bytesMax`.
@@ -179,6 +191,7 @@ export class Stored {
     this.data = value;
     this.bytes = bytes;
     this.form = isFrozen && freeze(value) ? 'shared' : 'template';
+    if (this.form === 'shared') this.bytes += PROMISE_BYTES;
   }
 
   private decode(): unknown {

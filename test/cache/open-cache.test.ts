@@ -448,6 +448,21 @@ test('a cache leaves a former master, if its address leads to the new one', asyn
   expect(next.command('KEYS', '*:k}')).toHaveLength(1);
 });
 
+test('a local cache stores a load, unless a write has overlapped it', async () => {
+  const cache = await open({ name: 'overlap', private: true });
+  const keys = Array.from({ length: 300 }, (_, i) => i);
+  const load = async (key: number) => {
+    if (key === 1) await cache.delete(key);
+    if (key === 299) await cache.invalidate('t299');
+    return key;
+  };
+  const fetched = await Promise.all(keys.map((key) => cache.fetch(key, () => load(key), { tags: ['all', `t${key}`] })));
+  expect(fetched).toEqual(keys);
+  expect(await cache.getMany(keys)).toEqual(keys.with(1, undefined as never).with(299, undefined as never));
+  await cache.invalidate('all');
+  expect(await cache.get(0)).toBeUndefined();
+});
+
 test('a loader that would wait for itself gets an error', async () => {
   await using server = await startServer();
   const [cache] = await two(server.url);

@@ -25,6 +25,8 @@ interface Options {
   readonly missingTtlMs?: number;
   /** Whether the key has a hash tag, and scripts may run. Commands on key and lease then keep their order, and need fewer round trips. */
   readonly isOneSlot?: boolean;
+  /** Whether the server has GETEX and DELEX. With those it need not track the keys of a miss, and then send their invalidations. */
+  readonly isOwnServer?: boolean;
   /** Such a stored value counts as missing, and is replaced. It needs `isOneSlot`. */
   readonly hasExpired?: (value: Buffer) => boolean | Promise<boolean>;
   /** Whether this miss has taken too long. It then stops waiting. Its load may hang, so one waiter begins another beside it. */
@@ -58,7 +60,14 @@ const POLLS_PER_EXPIRY = 10;
 /** An expired value is known by its beginning, which has the time of its expiry and the stamp of its tags. */
 const HEAD_BYTES = 40;
 const REMOVE_EXPIRED = `if ARGV[2] ~= '' and redis.call('GETRANGE', KEYS[1], 0, ${HEAD_BYTES - 1}) == ARGV[2] then redis.call('DEL', KEYS[1]) end`;
-const STORE_SCRIPT = `if redis.call('GET', KEYS[2]) == ARGV[1] then ${REMOVE_EXPIRED} redis.call('SET', KEYS[1], unpack(ARGV, 3)) return redis.call('DEL', KEYS[2]) end`;
+const STORE = `${REMOVE_EXPIRED} redis.call('SET', KEYS[1], unpack(ARGV, 3))`;
+/** As bytes, they need not be encoded for each miss. */
+const STORE_SCRIPT = Buffer.from(
+  `if redis.call('GET', KEYS[2]) == ARGV[1] then ${STORE} return redis.call('DEL', KEYS[2]) end`,
+);
+const OWN_STORE_SCRIPT = Buffer.from(
+  `if redis.call('DELEX', KEYS[2], 'IFEQ', ARGV[1]) == 1 then ${STORE} return 1 end`,
+);
 const GONE_SCRIPT = `if redis.call('GET', KEYS[2]) == ARGV[1] then ${REMOVE_EXPIRED} end`;
 
 export class Miss {
@@ -231,7 +240,7 @@ export class Miss {
 
   /** The last holder may have stored the value just now. A key of another type is missing only for MGET. */
   private readAgain(): Promise<Reply | undefined> {
-    return this.send('GET', this.key).then(
+    return this.send(this.options.isOwnServer ? 'GETEX' : 'GET', this.key).then(
       (stored) => this.unlessExpired(stored),
       (error: Error) => (error.message.startsWith('WRONGTYPE') ? false : ignoreOutage(error)),
     );
@@ -255,7 +264,8 @@ export class Miss {
     const expiry = options.ttlMs === undefined ? [] : ['PX', options.ttlMs];
     if (options.isOneSlot) {
       const sentMs = realClock.monotonicMs();
-      const storing = send('EVAL', STORE_SCRIPT, 2, key, this.lease, token, this.expiredHead, value, 'NX', ...expiry);
+      const script = options.isOwnServer ? OWN_STORE_SCRIPT : STORE_SCRIPT;
+      const storing = send('EVAL', script, 2, key, this.lease, token, this.expiredHead, value, 'NX', ...expiry);
       const wasHeld = await storing.catch(ignoreOutage);
       this.isLeaseEnded = wasHeld !== undefined;
       if (wasHeld === 1) this.currentAtMs = sentMs;
