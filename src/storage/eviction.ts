@@ -91,11 +91,18 @@ export class Eviction {
     this.sampler = new KeySampler(keyspace, this.victim, firstDrawn);
   }
 
-  /**
-   * @internal The bytes that count against the limit: those of the arena, of the policy and of dictionaries. Deleted data that
-   * wait for a snapshot do not count. Otherwise the eviction of such a value would gain nothing, and all keys would follow it.
-   */
+  /** @internal The bytes that count against the limit. */
   get usedBytes(): number {
+    const { takenBytes } = this;
+    const { compression } = this.keyspace;
+    return compression.isActive ? takenBytes + compression.reserve.bytesBeside(takenBytes) : takenBytes;
+  }
+
+  /**
+   * @internal The bytes of the arena, of the policy and of dictionaries. Deleted data that wait for a snapshot do not count.
+   * Otherwise the eviction of such a value would gain nothing, and all keys would follow it.
+   */
+  get takenBytes(): number {
     const { arena, compression, records, walks } = this.keyspace;
     const dataBytes = walks.isAny ? Math.max(0, arena.usedBytes - walks.retainedBytes) : arena.usedBytes;
     return (
@@ -133,7 +140,7 @@ export class Eviction {
       if (this.keyspace.lazyFrees.pending > 0) {
         // A large value is freed in steps. No key must go, and no write must fail, for memory that is about to come back.
         this.keyspace.reclaim(AFTER_ONE_STEP);
-      } else if (compression.relieve()) {
+      } else if (compression.relieve() || (compression.isReceiving && compression.reserve.borrow(limitBytes))) {
         // The same holds for memory that compression wins.
       } else if (this.policy.keys !== 'none' && this.evictOne()) {
         // One key is gone.

@@ -63,7 +63,11 @@ export function whyShapeFails(layout: Layout, shape: Shape): string | null {
     return 'a data node is moving to another machine, and takes room on both. Repeat this when the data nodes have moved';
   if (bytes === 0)
     return `the machines have no room for ${groups * (replicas + 1)} data nodes of at least ${bytesText(NODE_BYTES_MIN)}. Choose fewer groups, add a machine, or raise --memory-limit`;
-  const keptBytes = sum([...layout.sizes.keys()], (group) => keptBytesOf(layout, group));
+  // Keys that move fill their target step by step, so it compresses them in time.
+  const sizes = new Map(layout.sizes);
+  for (const [group, size] of layout.sizes)
+    sizes.set(group, { ...size, usedBytes: size.compressedBytes ?? size.usedBytes });
+  const keptBytes = sum([...sizes.keys()], (group) => keptBytesOf({ ...layout, sizes }, group));
   const fits =
     groups === layout.groups ? without({ ...layout, replicas }, []).short.length === 0 : keptBytes <= FILL_MAX * bytes;
   if (fits) return null;

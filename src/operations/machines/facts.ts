@@ -99,7 +99,7 @@ function membersIn(view: ClusterView, rows: ReadonlyMap<string, NodeListRow>): P
 function sizeIn(row: NodeListRow): [number, GroupSize][] {
   const { duty, evicts, group, 'max-bytes': maxBytes, 'used-bytes': usedBytes } = row;
   if (usedBytes == null || maxBytes == null || duty !== 'serve') return [];
-  return [[group, { usedBytes, maxBytes, evicts: evicts === 'yes' }]];
+  return [[group, { usedBytes, compressedBytes: row['compressed-bytes'], maxBytes, evicts: evicts === 'yes' }]];
 }
 
 /** The layout as if all machines answered. Returns null if one of them is not listed, as in other setups. */

@@ -32,6 +32,8 @@ export interface ConfigSeat {
 /** The data of a master. `maxBytes` is its `maxmemory`. */
 export interface GroupSize {
   readonly usedBytes: number;
+  /** What they take once memory is short, if the master knows that. */
+  readonly compressedBytes?: number | undefined;
   readonly maxBytes: number;
   readonly evicts: boolean;
 }

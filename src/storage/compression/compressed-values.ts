@@ -31,6 +31,7 @@ export class CompressedValues {
   count = 0;
   /** By how much the values are shorter. The memory of the dictionaries is not subtracted. */
   savedBytes = 0;
+  storedBytes = 0;
   decompressions = 0;
   decompressionMs = 0;
   clockMs = (): number => 0;
@@ -76,6 +77,7 @@ export class CompressedValues {
 
   countValue(stored: Bytes, change: 1 | -1): void {
     this.count += change;
+    this.storedBytes += change * stored.length;
     this.savedBytes += change * (this.plainLength(stored) - stored.length);
     this.dictionaryOf(stored).heldBytes += change * this.plainLength(stored);
   }
@@ -103,7 +105,7 @@ export class CompressedValues {
 
   /** Must be called when the arena is reset. */
   clear(): void {
-    this.count = this.savedBytes = this.empty.heldBytes = 0;
+    this.count = this.savedBytes = this.storedBytes = this.empty.heldBytes = 0;
     this.byId.length = 1;
     this.buffers = [];
   }

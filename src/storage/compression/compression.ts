@@ -11,7 +11,7 @@
  *
  * With `auto`, all this begins when memory is no longer ample, and ends when the plain data would fill only half of it.
  * It *pauses* while the node lacks time, so that a busy cache evicts. It *insists* for some seconds if a pause would lose
- * data: when nothing can be evicted, or when keys arrive that have fitted elsewhere.
+ * data: when nothing can be evicted, or when keys arrive that have fitted elsewhere. Those may also use the reserve (reserve.ts).
  *
  * Keys are remembered by database, slot and hash, which may find nothing later. Records are replaced only between two
  * commands, except that `editable` replaces the one that a command is about to change.
@@ -25,7 +25,9 @@ import type { Address } from '../memory/arena';
 import { FORM_COMPRESSED, FORM_EDITED, FORM_PLAIN, FORM_WAITING, TYPE_STRING } from '../memory/records';
 import { HASH_LIMIT } from '../tables/tables';
 import { Converter } from './converter';
+import { DensityProbe } from './density-probe';
 import { HotValues, type HotValueOwner } from './hot-values';
+import { AMPLE_SHARE, Reserve } from './reserve';
 
 /** An RDB has this auxiliary field if its node compressed values, so that they may not fit otherwise. It is a note too. */
 export const COMPRESSED_FIELD = 'slotcache-compressed';
@@ -35,8 +37,8 @@ const PLAIN_SHARE = 1 / 16;
 const PLAIN_SHARE_OF_LIMIT = 1 / 32;
 const PLAIN_BYTES_MIN = 2 * MIB;
 const PLAIN_BYTES_MAX = 16 * MIB;
-/** Memory is ample below this share of the limit. The rest is for the rounding of blocks, and for gaps. */
-const AMPLE_SHARE = 0.75;
+/** From this share of the limit on, `auto` estimates its gain. Less hardly decides whether the data of several nodes fit one. */
+const ESTIMATING_SHARE = 1 / 8;
 /** `auto` ends below this share of the limit. */
 const ENDING_SHARE = 0.5;
 /** Where `auto` must not compress, the values become plain even if they then fill this share. */
@@ -81,21 +83,23 @@ export class Compression implements HotValueOwner {
   lacksTime = false;
   /** What the host has said last. */
   savedBytesMax = 0;
-  /** The memory that a plain byte took when all values had last been tried; null before that. */
+  /** The memory that a plain byte took when all values had last been tried, or else an estimate; null before both. */
   density: number | null = null;
   /** The time that was spent on anything but reads. */
   workMs = 0;
   readonly converter: Converter;
+  readonly reserve: Reserve;
 
+  private readonly probe: DensityProbe;
   private hot: HotValues | null = null;
   private host: CompressionHost | null = null;
   private mode: boolean | 'auto' = false;
   /** Whether it is wanted, needed or inherited. */
   private isOn = false;
   private insistingTicks = 0;
+  private receivingTicks = 0;
   /** Whether values that may shrink were left out since the last sweep began. */
   private hasSkipped = false;
-  private limitBytes = Infinity;
   private budgetBytes = PLAIN_BYTES_MIN;
   /** Three entries for each key: database, slot and hash. */
   private readonly queue = new Denque<Database | number>();
@@ -125,6 +129,8 @@ export class Compression implements HotValueOwner {
 
   constructor(private readonly keyspace: Keyspace) {
     this.converter = new Converter(keyspace);
+    this.reserve = new Reserve(keyspace);
+    this.probe = new DensityProbe(keyspace);
   }
 
   /** `kept` means that it is off, but that the values would not fit if they were plain. */
@@ -139,9 +145,9 @@ export class Compression implements HotValueOwner {
     return this.sweep !== null || this.queue.length > 0;
   }
 
-  /** The gain after the memory of the dictionaries. */
+  /** The gain after the memory of the dictionaries and the reserve. */
   get savedBytes(): number {
-    return Math.max(0, this.keyspace.records.compressed.savedBytes - this.converter.memoryBytes);
+    return Math.max(0, this.keyspace.records.compressed.savedBytes - this.converter.memoryBytes - this.reserve.bytes);
   }
 
   get plainBytes(): number {
@@ -152,10 +158,15 @@ export class Compression implements HotValueOwner {
     return this.lacksTime && this.insistingTicks === 0 && this.mode === 'auto' && this.isOn;
   }
 
+  /** Whether keys have lately arrived that had fitted elsewhere. */
+  get isReceiving(): boolean {
+    return this.receivingTicks > 0;
+  }
+
   /** Whether further values may be compressed. What another node has fitted must fit here too. */
   private get mayGrow(): boolean {
     if (this.mode !== 'auto' || this.isInherited) return this.isOn;
-    return this.isOn && this.keyspace.records.compressed.savedBytes < this.savedBytesMax;
+    return this.isOn && this.keyspace.records.compressed.savedBytes - this.reserve.bytes < this.savedBytesMax;
   }
 
   get spentMs(): number {
@@ -194,6 +205,18 @@ export class Compression implements HotValueOwner {
     this.hasSkipped ||= this.isListening !== this.isActive;
     this.isListening = this.isActive;
     return hasMissed;
+  }
+
+  /** Must be called while a move, a restore or an import brings keys. */
+  receive(): void {
+    this.receivingTicks = INSISTING_TICKS;
+    this.insist();
+  }
+
+  /** Must be called several times a second, between commands. */
+  estimate(): void {
+    if (this.isActive || !this.isNeededAbove(ESTIMATING_SHARE)) this.probe.cancel();
+    else this.density = this.probe.step() ?? this.density;
   }
 
   private isNeededAbove(share: number): boolean {
@@ -307,11 +330,13 @@ export class Compression implements HotValueOwner {
 
   /** Must be called after each key or command from a file or a master. Those cause no eviction, and so no `relieve`. */
   fit(): void {
+    if (this.isActive) this.reserve.borrow();
     if (this.usedBytes <= this.limitBytes * EXCESS_FACTOR) return;
     this.insist();
     // A sweep that has gained nothing for a while must go on too, because no other work may run during a load.
     this.fruitlessSteps = 0;
     while (this.usedBytes > this.limitBytes && this.fruitlessSteps < FRUITLESS_STEPS_MAX && this.relieve());
+    this.reserve.borrow();
   }
 
   /** Begins a sweep for the values that are known to be plain. Returns whether one runs that may gain memory. */
@@ -346,6 +371,7 @@ export class Compression implements HotValueOwner {
   /** Must be called about once per second. It replaces no record. */
   tick(): void {
     this.insistingTicks = Math.max(0, this.insistingTicks - 1);
+    this.receivingTicks = Math.max(0, this.receivingTicks - 1);
     if (this.isActive || this.mode === 'auto') this.measure();
     if (!this.isActive) return;
     const { eviction, nowMs } = this.keyspace;
@@ -359,6 +385,7 @@ export class Compression implements HotValueOwner {
     this.rested = this.resting;
     this.resting = this.queue.length / 3;
     this.isEvicting = eviction.evictedKeys > this.evictedKeys;
+    this.reserve.review(Math.max(0, eviction.evictedKeys - this.evictedKeys));
     this.evictedKeys = eviction.evictedKeys;
     this.hot?.beginReview(this.budgetBytes);
     this.retireDictionaries();
@@ -406,9 +433,16 @@ export class Compression implements HotValueOwner {
   measure(): void {
     if (this.isActive) this.converter.tidy();
     this.savedBytesMax = this.mode === 'auto' ? (this.host?.savedBytesMax() ?? 0) : this.mode ? Infinity : 0;
-    this.limitBytes = this.host?.limitBytes() ?? Infinity;
+    const formerBytes = this.limitBytes;
+    this.reserve.limitBytes = this.host?.limitBytes() ?? Infinity;
+    // Whoever lowers the limit has compared it with the used memory, which may have had no reserve yet.
+    if (this.isActive && this.limitBytes < formerBytes) this.reserve.borrow();
     const wantedBytes = Math.max(PLAIN_BYTES_MIN, this.usedBytes * PLAIN_SHARE);
     this.budgetBytes = Math.floor(Math.min(wantedBytes, PLAIN_BYTES_MAX, this.limitBytes * PLAIN_SHARE_OF_LIMIT));
+  }
+
+  private get limitBytes(): number {
+    return this.reserve.limitBytes;
   }
 
   private get usedBytes(): number {
@@ -417,7 +451,8 @@ export class Compression implements HotValueOwner {
 
   get fitsPlain(): boolean {
     const share = this.mode === 'auto' && this.savedBytesMax === 0 ? FORBIDDEN_SHARE : AMPLE_SHARE;
-    return this.usedBytes + this.keyspace.records.compressed.savedBytes <= this.limitBytes * share;
+    const { eviction, records } = this.keyspace;
+    return eviction.takenBytes + records.compressed.savedBytes <= this.limitBytes * share;
   }
 
   private clockMs(): number {
@@ -531,6 +566,7 @@ export class Compression implements HotValueOwner {
     const { arena } = this.keyspace;
     const { usedBytes } = arena;
     if (this.sweep!.next().done === true) this.sweep = null;
+    this.reserve.repay(Math.max(0, usedBytes - arena.usedBytes));
     this.fruitlessSteps = arena.usedBytes < usedBytes ? 0 : this.fruitlessSteps + 1;
   }
 

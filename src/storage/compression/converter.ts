@@ -16,7 +16,7 @@ import { Learner } from './learner';
 
 /** A shorter value could save only a few bytes. */
 const VALUE_BYTES_MIN = 48;
-const STORED_SHARE_MAX = 0.85;
+export const STORED_SHARE_MAX = 0.85;
 /** A HyperLogLog is a string that begins with HYLL. It changes with most commands. */
 const HYPERLOGLOG = 0x4c4c5948;
 

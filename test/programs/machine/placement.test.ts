@@ -209,6 +209,10 @@ test('idle memory is named with the shape that uses it, and a shape that does no
   expect(whyShapeFails(three, { groups: 30, replicas: 2 })).toContain('no room');
   const sizes = sizesOf(capacityOf(three) / GIB);
   expect(whyShapeFails({ ...three, sizes }, { groups: 5, replicas: 2 })).toContain('move-may-evict');
+  const shrinking = new Map(
+    [...sizes].map(([group, size]) => [group, { ...size, compressedBytes: size.usedBytes / 8 }]),
+  );
+  expect(whyShapeFails({ ...three, sizes: shrinking }, { groups: 5, replicas: 2 })).toBeNull();
   expect(whyShapeFails({ ...five, sizes }, { groups: 5, replicas: 2 })).toBeNull();
 });
 

@@ -1,10 +1,15 @@
 /** When a node with the default, `value-compression auto`, compresses. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
 import { MIB } from '../../../src/base';
 import { CompressionDriver } from '../../../src/nodes/server/memory/compression';
 import { infoField } from '../../../src/parts/metrics';
 import type { ReplicaFeed } from '../../../src/parts/replication';
+import { RdbLoader } from '../../../src/storage';
+import { makeFolder } from '../../harness/folder';
 import { JournaledNode, replayed } from '../../nodes/server/journaled';
+import { fileOf } from '../rdb/rdb-files';
 import { checkCounts, documentOf, noiseOf } from './values';
 
 /** So many documents fill the limit if they are plain. */
@@ -125,6 +130,68 @@ test('a journal fits although it has no note of the compression', () => {
   const { memory } = replayed(server.taken(), 0, LIMIT).node;
   expect(memory.usedBytes()).toBeLessThan(1.02 * MIB);
   expect(memory.plainBytes).toBeGreaterThan(2.5 * MIB);
+});
+
+/** Fills a store to its last byte with documents whose kind changes. Another order of those gives other dictionaries. */
+function startFull() {
+  const dir = makeFolder();
+  const full = start({ dir });
+  const valueOf = (i: number): string => documentOf(i, 1 + (i >> 11));
+  const keys = full.fill(10 * FULL, valueOf);
+  full.say('SAVE');
+  return { ...full, keys, file: fileOf(readFileSync(join(dir, 'dump.rdb'))) };
+}
+
+test('a full node fits again after a load, although its data take more then', () => {
+  const { eviction: before, file, keys } = startFull();
+  const { eviction, node, pass, say } = start(CACHE);
+  const loader = new RdbLoader(node.keyspace, file, { keepsExpired: false });
+  while (!loader.step(() => false));
+  expect(eviction.takenBytes).toBeGreaterThan(before.takenBytes);
+  for (let i = 0; i < 3; i++) {
+    node.memory.makeRoom(() => false);
+    pass(1);
+    expect(eviction.usedBytes).toBeLessThanOrEqual(MIB);
+  }
+  expect(say('DBSIZE')).toBe(`:${keys}\r\n`);
+});
+
+test('restored keys may use the reserve, and a deletion then makes room for a write', () => {
+  const { eviction, fill, pass, say } = startFull();
+  const payload = say('DUMP k0').replace(/^.*\r\n|\r\n$/g, '');
+  expect(eviction.takenBytes).toBeLessThan(0.95 * MIB);
+  for (let i = 3000; i < 3010; i++) say(`DEL k${i}`);
+  let restored = 0;
+  while (say(`RESTORE r${restored} 0`, payload) === '+OK\r\n') restored++;
+  expect(eviction.takenBytes / MIB).toBeCloseTo(1, 2);
+  for (let i = 0; i < 100; i++) say(`DEL k${i}`);
+  pass(6);
+  expect(fill(20, documentOf, 'new')).toBe(20);
+  for (let i = 0; i < restored; i++) say(`DEL r${i}`);
+  for (let i = 100; i < 3000; i++) say(`DEL k${i}`);
+  pass(1);
+  fill(10 * FULL, documentOf, 'more');
+  expect(eviction.takenBytes).toBeLessThan(0.95 * MIB);
+});
+
+test('a limit that is lowered to the used memory evicts nothing for the reserve', () => {
+  const { eviction, fill, node, say } = start({ ...CACHE, maxmemory: '8mb', 'value-compression': 'yes' });
+  fill(5 * FULL);
+  node.keyspace.compression.catchUp(0);
+  say(`CONFIG SET maxmemory ${eviction.usedBytes + 1000}`);
+  node.memory.makeRoom(() => false);
+  expect(eviction.evictedKeys).toBe(0);
+});
+
+test.each([
+  ['documents', documentOf, 0.15, 0.4],
+  ['random bytes', noiseOf, 1, 1],
+])('a node with room estimates its gain for %s, and keeps them plain', (_, valueOf, least, most) => {
+  const { fill, pass, say, values } = start({ maxmemory: '2mb' });
+  fill(FULL, valueOf);
+  pass(12);
+  const density = Number(infoField(say('INFO memory'), 'slotcache_compression_density'));
+  expect([values.count, density >= least, density <= most]).toEqual([0, true, true]);
 });
 
 test.each([

@@ -106,6 +106,20 @@ test('an estimate, an import, a restore, a move and a failover', async () => {
   }
 }, 120_000);
 
+test('the backup of a full store fits an equal one', async () => {
+  const dir = makeFolder();
+  await using source = await startServer({ ...SETTINGS, port: 0, dir });
+  await using cluster = await startCluster({ serverSettings: SETTINGS, configs: 1, groups: 1 });
+  const client = await connect(source.url);
+  for (let from = 0, isFull = false; !isFull; from += 1000) {
+    const writes = Array.from({ length: 1000 }, (_, i) => ['SET', `k${from + i}`, documentOf(from + i, i % 3)]);
+    isFull = (await client.pipeline(writes)).some((reply) => reply instanceof Error);
+  }
+  const [keys] = await client.pipeline([['DBSIZE'], ['SAVE']]);
+  expect(await settledCtlOf(cluster)(`backups restore ${join(dir, 'dump.rdb')}`)).toMatch(/^0 /);
+  expect(await (await connect(cluster.url)).command('DBSIZE')).toBe(keys);
+}, 120_000);
+
 test('a cache that is restored and then shrunk evicts nothing', async () => {
   const dir = makeFolder();
   await using source = await startServer({ ...SETTINGS, port: 0, dir });
@@ -120,6 +134,16 @@ test('a cache that is restored and then shrunk evicts nothing', async () => {
   await until('the move has ended', async () => !(await ctl('slots list --json')).includes('},{'), 60_000);
   await cluster.settled();
   expect(await (await connect(cluster.url)).command('DBSIZE')).toBe(KEYS);
+}, 120_000);
+
+test('groups that have never compressed become one, into which their plain data would not fit', async () => {
+  await using cluster = await startCluster({ serverSettings: { maxmemory: '8mb' }, configs: 1 });
+  const client = await fill(cluster.url);
+  const ctl = settledCtlOf(cluster);
+  expect(await ctl('status')).not.toContain('compression saves');
+  await expect.poll(() => ctl('shape --groups 1 --dry-run'), { timeout: 20_000 }).toMatch(/^0 /);
+  expect(await ctl('shape --groups 1')).toMatch(/^0 /);
+  expect(await client.command('DBSIZE')).toBe(KEYS);
 }, 120_000);
 
 test('a target that does not compress refuses such data, until the remedy is followed', async () => {

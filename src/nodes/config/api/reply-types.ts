@@ -74,6 +74,8 @@ export type NodeListRow = MemberRow &
   Numbers<'offset' | 'priority'> &
   Readonly<{
     'used-bytes'?: number | null;
+    /** What the data would take if the node had to compress them; it is missing if that is unknown. */
+    'compressed-bytes'?: number;
     'max-bytes'?: number | null;
     evicts?: 'yes';
     clock?: 'wrong';

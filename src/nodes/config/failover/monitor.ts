@@ -37,6 +37,7 @@ import { isDeathConfirmed } from './attestation';
 import { INFO_INTERVAL_MS, MemberConnection } from './member-connection';
 import { Clocks } from '../health/clocks';
 import { MemberIndex, type IndexedMember } from '../leases/member-index';
+import { compressedBytesOf } from '../moves/stored-bytes';
 import type { ControlHost, ControlPart, Figures, LinkReply, Observation } from '../control-host';
 import type { NodeInfo } from './info-reader';
 import { whyWrong } from './wrong-node';
@@ -381,6 +382,7 @@ export class Monitor implements ControlPart {
       offset: report?.offset ?? -1,
       link: report === undefined || report.role === 'master' ? '' : link,
       'used-bytes': fresh?.memory.usedBytes ?? null,
+      ...(fresh?.compression?.density != null && { 'compressed-bytes': compressedBytesOf(fresh) }),
       'max-bytes': fresh?.memory.maxBytes ?? null,
       ...(fresh?.evictsAnyKey === true && { evicts: 'yes' }),
       priority: report?.priority ?? -1,

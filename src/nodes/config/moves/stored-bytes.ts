@@ -1,8 +1,8 @@
 /**
  * The memory that data take after a move. Values travel plain, and each node decides whether it compresses them.
  *
- * A node with room has not compressed its values, but it will when a move fills it. All groups have similar values, so what
- * the others have achieved stands in for its own result.
+ * A node with room has not compressed its values, but it will when a move fills it. It reports an estimate of the result
+ * unless it is nearly empty. All groups have similar values, so the figures of the others stand in for a missing one.
  */
 import { sum } from '../../../base';
 import type { NodeInfo } from '../failover/info-reader';
@@ -23,6 +23,13 @@ export function storedBytesOf({ host, monitor }: MoveContext, target: NodeInfo, 
   const compressedBytes = sum(all, (each) => plainBytesOf(each) * (densityOf(each.from) ?? usualDensity));
   const { savedBytes = 0, savedBytesMax = 0 } = target.compression ?? {};
   return Math.round(Math.max(compressedBytes, sum(all, plainBytesOf) - Math.max(savedBytes, savedBytesMax)));
+}
+
+/** What a node holds once it has compressed all that it may. */
+export function compressedBytesOf(info: NodeInfo): number {
+  const { savedBytes = 0, savedBytesMax = 0 } = info.compression ?? {};
+  const plainBytes = info.memory.usedBytes + savedBytes;
+  return Math.round(Math.max(plainBytes * (densityOf(info) ?? 1), plainBytes - Math.max(savedBytes, savedBytesMax)));
 }
 
 function presentDensityOf(info: Arrival['from']): number {

@@ -76,12 +76,13 @@ export class CompressionDriver {
 
   /** Must be called several times a second, between commands. */
   tick(nowMs: number): void {
-    const { controlPlane, isReplica, keyspace } = this.node;
+    const { controlPlane, isReplica, keyspace, persistence } = this.node;
     const { compression } = keyspace;
     this.measureLoad(nowMs);
     // The keys of an import have fitted at its source.
-    if (routesOutside(controlPlane?.lastView?.dualWrite ?? null)) compression.insist();
+    if (routesOutside(controlPlane?.lastView?.dualWrite ?? null)) compression.receive();
     compression.decide(!isReplica && controlPlane?.isPending !== true);
+    if (!persistence.isLoading) compression.estimate();
     this.note();
   }
 
@@ -122,15 +123,17 @@ export function* compressionSamples({ keyspace }: DataNode): Iterable<Sample> {
   yield ['slotcache_server_compression_cpu_seconds_total', compression.spentMs / 1000];
 }
 
-/** The fields of INFO. A node that has never compressed has at most one, because INFO is polled often. */
+/** The fields of INFO. A node that has never compressed has at most two, because INFO is polled often. */
 export function compressionFields({ keyspace }: DataNode): Fields {
   const { compression, records } = keyspace;
   const savedBytesMax = Math.floor(Math.min(UNLIMITED_BYTES, compression.savedBytesMax));
-  const offer = savedBytesMax === 0 ? {} : { slotcache_compression_saved_bytes_max: savedBytesMax };
+  const offer = {
+    ...(savedBytesMax > 0 && { slotcache_compression_saved_bytes_max: savedBytesMax }),
+    ...(compression.density !== null && { slotcache_compression_density: fixed(compression.density, 3) }),
+  };
   if (!compression.isActive && compression.workMs === 0) return offer;
   return {
     ...offer,
-    ...(compression.density !== null && { slotcache_compression_density: fixed(compression.density, 3) }),
     slotcache_compression_paused: Number(compression.isPaused),
     slotcache_compression: compression.state,
     slotcache_compression_running: Number(compression.isBusy),
@@ -138,6 +141,7 @@ export function compressionFields({ keyspace }: DataNode): Fields {
     slotcache_compression_saved_bytes: compression.savedBytes,
     slotcache_compression_dictionaries: records.compressed.dictionaries.length,
     slotcache_compression_dictionary_bytes: compression.converter.memoryBytes,
+    slotcache_compression_reserved_bytes: compression.reserve.bytes,
     slotcache_compression_cpu_seconds: fixed(compression.spentMs / 1000, 6),
     slotcache_decompressions: records.compressed.decompressions,
   };

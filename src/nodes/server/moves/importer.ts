@@ -147,7 +147,7 @@ export class Importer implements PacedJob, KeyspaceObserver {
       copy.sweep = null;
       copy.reply(`+READY ${STREAM_LEVEL}`);
     }
-    node.keyspace.compression.insist();
+    node.keyspace.compression.receive();
     do {
       if (node.throttle.level === 'writers') return true;
       if (node.isOutOfMemory()) this.stop('IMPORTFAILED it has reached its maxmemory');

@@ -73,7 +73,8 @@ export function rdbOptions(node: SnapshotOrigin, kind: 'rdb' | 'commands', isBas
       ['slotcache-ver', VERSION],
       ['redis-bits', String(node.processGauge.pointerBits)],
       ['ctime', String(Math.floor(node.world.clock.wallMs() / 1000))],
-      ['used-mem', String(node.memory.usedBytes())],
+      // Whoever loads the file may use the reserve, and so does not need room for it.
+      ['used-mem', String(node.memory.usedBytes() - (node.keyspace?.compression.reserve.bytes ?? 0))],
       ...positionAux(node),
       ...(sweepMark == null ? [] : [[SWEEP_MARK, sweepMark] as const]),
       ...(changesMark ? [[CHANGES_MARK, changesMark] as const] : []),

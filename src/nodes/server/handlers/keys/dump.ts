@@ -61,7 +61,7 @@ export const dumpHandlers = {
       } else {
         const oldType = call.node.keyEvents.typeToReplace(database, key);
         // These keys have fitted elsewhere, so a cache must not evict them to save time.
-        keyspace.compression.insist();
+        keyspace.compression.receive();
         dumps.store(database, key, expiryMs);
         const { idleSeconds, frequency } = options;
         if (idleSeconds >= 0 || frequency >= 0) keyspace.eviction.setUse(database.peek(key), idleSeconds, frequency);
