@@ -17,6 +17,8 @@ export const NODE_REDIS_PATTERN = '[-+]sdown';
 
 export class Tenant {
   readonly prefix: Buffer;
+  /** The prefix with one character per byte, as the strings of Lua have. */
+  readonly byteString: string;
   /** The pattern that matches the prefix and nothing else. */
   readonly pattern: Buffer;
 
@@ -26,6 +28,7 @@ export class Tenant {
     readonly isTransparent: boolean,
   ) {
     this.prefix = Buffer.from(text);
+    this.byteString = this.prefix.toString('latin1');
     this.pattern = Buffer.from(escapeGlob(text));
   }
 

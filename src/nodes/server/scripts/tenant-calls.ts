@@ -23,8 +23,7 @@ const found = new KeyPositions();
 const textOf = (word: Buffer | string): string => (typeof word === 'string' ? word : word.toString('latin1'));
 
 /** Returns the names for KEYS, or null if one of them is not of this tenant. */
-export function ownKeysOf({ prefix, routingKey }: Tenant, declared: Table, count: number): Table | null {
-  const own = textOf(prefix);
+export function ownKeysOf({ byteString: own, routingKey }: Tenant, declared: Table, count: number): Table | null {
   const keys = new Table();
   if (routingKey !== null && count === 1 && declared.get(1) === textOf(routingKey)) return keys;
   for (let i = 1; i <= count; i++) {
@@ -47,12 +46,16 @@ export function substituteOf(
   random: Random,
 ): Substitute | null {
   const { name } = spec;
-  if (isHarmless(name)) return { words };
-  const positions = Array.from({ length: findKeys(spec, command, found) }, (_, i) => found.positions[i]);
-  const prefix = textOf(tenant.prefix);
-  const prefixed = [...words];
-  for (const at of positions) prefixed[at] = prefix + (words[at] as string | number);
-  if (hasOnlyKeys(spec)) return { words: prefixed };
+  const isUsual = hasOnlyKeys(spec);
+  if (!isUsual && isHarmless(name)) return { words };
+  const count = Math.max(0, findKeys(spec, command, found));
+  const prefixed = words.slice();
+  for (let i = 0; i < count; i++) {
+    const at = found.positions[i];
+    prefixed[at] = tenant.byteString + (words[at] as string | number);
+  }
+  if (isUsual) return { words: prefixed };
+  const positions = [...found.positions.subarray(0, count)];
   const all = words.map((_, i) => asBuffer(command.buffer).subarray(command.starts[i], command.ends[i]));
   const first = name.includes(' ') ? 2 : 1;
   const change = confine({ name, args: all.slice(first), keys: positions.map((at) => all[at]) }, tenant);
