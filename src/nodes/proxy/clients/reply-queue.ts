@@ -41,6 +41,8 @@ export abstract class ReplyQueue implements Flushable {
   owed = 0;
   /** Bytes of replies that must wait for earlier ones. */
   keptBytes = 0;
+  /** Bytes that have come from servers since the last flush, except errors. A gateway need not look at these again. */
+  plainBytes = 0;
 
   constructor(protected readonly node: ProxyNode) {}
 
@@ -141,6 +143,8 @@ export abstract class ReplyQueue implements Flushable {
       if (this.closesForReply(buffer, start, end, ticket.database)) return this.dropFrom(ticket);
       const recoded = this.recoded(buffer, start, end);
       if (recoded !== null) [buffer, start, end] = [recoded, 0, recoded.length];
+    } else {
+      this.plainBytes += end - start;
     }
     if (ticket === this.head) {
       this.out.bytes(buffer, start, end);

@@ -537,6 +537,7 @@ export class Session extends ClientState implements ConnectionHandler {
     if (this.relay !== null) this.relay.takeReplies();
     else if (this.isGone || this.isClosed) this.wire.clear();
     else this.wire.flush(this.connection);
+    this.plainBytes = 0;
     this.gateway?.sendResults();
   }
 

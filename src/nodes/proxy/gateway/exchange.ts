@@ -158,10 +158,21 @@ export class Exchange implements ChainEnd, Request {
     this.user = user;
     this.caller = { client, database, inTransaction, protocol: reply.protocol, user: decodeUtf8(user.name) };
     this.sinceMs = node.beginTurn();
+    const script = inTransaction || skipsMiddleware ? null : this.gateway.shortcut.confinedScript(message);
+    if (script !== null) return this.passScript(script);
     const chain = new Chain(skipsMiddleware ? [] : (node.middleware ?? []), this.caller, this);
     inCleanContext(() => chain.run(0, message)).then(
       (value) => this.finish(value),
       (error: unknown) => this.fail(error),
+    );
+  }
+
+  /** Does what `keyPrefix` does with the reply. */
+  private passScript(script: Message): void {
+    this.pass(script).then(
+      (value) => this.finish(value),
+      (error: unknown) =>
+        this.fail(isReplyError(error) ? new ReplyError(script.limits.tenant!.stripError(error.message)) : error),
     );
   }
 

@@ -55,6 +55,7 @@ export class GatewayClient {
   /** What middleware sees of this client. */
   readonly client: LinkedClient;
   readonly relay: Relay;
+  readonly shortcut: PrefixShortcut;
   readonly tenantClient: TenantClient;
   /** The bytes that the client has sent for the open transaction. */
   queuedRequestBytes = 0;
@@ -67,7 +68,6 @@ export class GatewayClient {
   /** The number of these commands whose results are known. It is null before EXEC. */
   private executed: number | null = null;
   private readonly outgoing = new Output();
-  private readonly shortcut: PrefixShortcut;
   private readonly pushChanges: Parameters<Command['client']['onPush']>[0][] = [];
   private waitingPushBytes = 0;
   /** CLIENT REPLY applies here and not in the proxy, because middleware needs the replies. */

@@ -24,6 +24,11 @@ export interface Request {
   take(reply: Buffer | null): void;
   /** If it is present, it gets the reply without a copy, and `take` is called only if there is none. */
   takeBytes?(buffer: Uint8Array, start: number, end: number): void;
+  /**
+   * Offers the `wire` of the session, which has so many replies and no error. Returns whether it has taken them.
+   * A request with this method may be sent many times, but no other may follow before it has all its replies.
+   */
+  takeWire?(replies: number): boolean;
 }
 
 export class Relay {
@@ -93,12 +98,23 @@ export class Relay {
   /** Is called at each flush of the session, also if that has nothing to send. */
   takeReplies(): void {
     const { session } = this;
-    session.wire.flush(this.sink);
+    if (!this.passesWire()) session.wire.flush(this.sink);
     if (session.head === null && !session.hasTask) {
       if (session.closing) this.loseAll();
       else if (!session.isWaiting) this.sent.shift()?.take(NO_REPLY);
     }
     if (!this.unsent.isEmpty()) this.performUnsent();
+  }
+
+  /** Spares the replies a second parse and two copies, if nothing but plain replies of servers has been written. */
+  private passesWire(): boolean {
+    const { sent, session } = this;
+    const { keptBytes, owed, plainBytes, wire } = session;
+    if (plainBytes === 0 || plainBytes !== wire.length || keptBytes > 0) return false;
+    // A command that is parked or dropped is not owed, although it has no reply.
+    if (session.isWaiting || session.closing || sent.peekFront()?.takeWire?.(sent.length - owed) !== true) return false;
+    while (sent.length > owed) sent.shift();
+    return true;
   }
 
   private performUnsent(): void {

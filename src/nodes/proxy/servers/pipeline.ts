@@ -292,6 +292,8 @@ export abstract class Pipeline implements Flushable {
     }
     this.runEnd = end;
     session.countReply();
+    // `endRun` counts the whole run as plain.
+    if (this.parser.kind === ERROR) session.plainBytes -= end - start;
     if (--ticket.owed > 0) return;
     this.inFlight.shift();
     session.advance();
@@ -308,7 +310,10 @@ export abstract class Pipeline implements Flushable {
   }
 
   private endRun(chunk: Uint8Array): void {
-    this.runSession?.out.bytes(chunk, this.runStart, this.runEnd);
+    const { runSession } = this;
+    if (runSession === null) return;
+    runSession.out.bytes(chunk, this.runStart, this.runEnd);
+    runSession.plainBytes += this.runEnd - this.runStart;
     this.runSession = null;
   }
 

@@ -152,3 +152,21 @@ test.each([70, 2047, 2048])('a command with %i keys gets the prefix for each', a
   expect(await client.command('MGET', ...keys)).toEqual(values);
   expect(server.command('MGET', ...keys.map((key) => `ada:${key}`))).toEqual(values);
 });
+
+test('long replies, errors that quote a key and PUBLISH keep their order in a pipeline', async () => {
+  const { client, server } = await gatewayWith([keyPrefix(() => 'ada:')]);
+  const long = 'long'.repeat(12_000);
+  await client.command('SET', 'long', long);
+  const [get, publish] = [
+    ['GET', 'long'],
+    ['PUBLISH', 'room', 'hello'],
+  ];
+  const readMissing = ['XPENDING', 'missing', 'group'];
+  for (let round = 0; round < 3; round++) {
+    expect(await client.pipeline([get, get, publish, get])).toEqual([long, long, 0, long]);
+    const replies = await client.pipeline([publish, readMissing, get, ['DBSIZE'], get]);
+    const error = expect.objectContaining({ message: expect.stringContaining("key 'missing'") as unknown }) as unknown;
+    expect(replies).toEqual([0, error, long, expect.any(Error), long]);
+  }
+  expect(server.command('KEYS', '*')).toEqual(['ada:long']);
+});
