@@ -14,6 +14,7 @@ export { Listeners } from './listeners';
 export { clientSettings, listenerSettings, protocolLimitsOf, REDIS_VERSION } from './listener-settings';
 export { memoryPair, type MemoryEnd } from './memory';
 export { firstLookupOf, lookUpAny, rememberName, useNameCache } from './name-cache';
+export { reachableHost } from './reachable-host';
 export { isLoopback, type ListenOptions } from './sockets';
 export { fitClientsToOpenFiles, RESERVED_FILES } from './open-files';
 export { connect, listen, networkOf, rememberNames, systemNetwork, type Network } from './transport';

@@ -12,7 +12,7 @@
  */
 import { isAbsolute, join } from 'node:path';
 import { isFailpointOn, type World } from '../../base';
-import { addressOf, addressText, networkOf, type Address, type ReplyHandler } from '../../net';
+import { addressOf, addressText, networkOf, reachableHost, type Address, type ReplyHandler } from '../../net';
 import type { Reply } from '../../resp';
 import type { ClusterView } from '../../slots';
 import {
@@ -286,14 +286,11 @@ export class ControlPlaneClient implements ViewFollower {
     return ['PROXY', 'REGISTER', this.runId, this.address, ...(zone === '' ? [] : ['ZONE', zone])];
   }
 
-  /**
-   * Returns the local address of the connection with the port on which the proxy listens, or will listen; '' if it
-   * has no port.
-   */
+  /** Returns the address on which the proxy listens, or will listen; '' if it has no port. */
   private ownAddress(localAddress: string): string {
     const { values } = this.host.settings;
     const listening = this.host.addresses.find((address) => 'port' in address);
     const port = listening?.port ?? (values['port'] || values['tls-port']);
-    return port === 0 ? '' : addressText({ host: addressOf(localAddress).host, port });
+    return port === 0 ? '' : addressText({ host: reachableHost(localAddress, values['bind']), port });
   }
 }

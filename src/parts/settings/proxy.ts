@@ -182,7 +182,7 @@ const table = {
   announce: ofSupervisor(
     text('', {
       check: (address) => (address === '' || isAddress(address) ? null : 'argument must be host:port'),
-      does: 'The host:port by which the config servers know this proxy; empty for the local address of the connection and `port`.',
+      does: 'The host:port by which the config servers know this proxy; empty for `port` at the local address of the connection, or at the address of `bind` if it does not listen there.',
     }),
   ),
   zone: ofSupervisor(text('', { does: 'Zone (data center or rack) of this proxy, for `read-from nearest`.' })),

@@ -209,7 +209,7 @@ test('a replica stays while writes need it, and a master until it has a successo
     expect([layoutOf(pods), await pods.values()]).toEqual(['1024/1', ['first']]);
   }));
 
-test('the members with the highest numbers go', () => {
+test('the members with the highest numbers go, unless others are unfit', () => {
   const members = [0, 10, 2].map((n) => ({
     id: `a-1-${n}.b-7:6379`,
     group: 1,
@@ -220,5 +220,8 @@ test('the members with the highest numbers go', () => {
   const removal = { words: ['GROUP REMOVE', 1, 'a-1-10.b-7:6379'] };
   expect(nextRemoval(members, 1, false)).toMatchObject(removal);
   expect(nextRemoval(members, 2, false)).toBeNull();
+  expect(nextRemoval(members, 2, true)).toMatchObject(removal);
+  members[2].health = 'down';
+  expect(nextRemoval(members, 1, false)).toMatchObject({ words: ['GROUP REMOVE', 1, 'a-1-2.b-7:6379'] });
   expect(nextRemoval(members, 2, true)).toMatchObject(removal);
 });

@@ -134,3 +134,8 @@ test('INFO shows the lease', () => {
     /slotcache_lease_ms:[78]\d\d\r\nslotcache_held_sessions:0\r/,
   );
 });
+
+test('a proxy registers with an address on which it listens', () => {
+  const { config, proxy } = new FakeCluster({ announce: '', port: 6380, bind: '127.0.0.1 10.0.0.7' });
+  expect(config.heard).toContain(`PROXY REGISTER ${proxy.runId} 10.0.0.7:6380`);
+});

@@ -5,8 +5,7 @@
  * data. It obeys only its own. They tell a former member to start afresh: it deletes its keys, and gives up its identity
  * only when its files are empty too. So after a crash at any point, stale keys are still known as such.
  */
-import { isIP } from 'node:net';
-import { addressOf } from '../../../net';
+import { reachableHost } from '../../../net';
 import { GROUP_NONE } from '../../../slots';
 import { JOIN_INTERVAL_MS, readJoinAnswer, type JoinAnswer, type ViewLink } from '../../../parts/views';
 import type { DataNode } from '../data-node';
@@ -55,16 +54,9 @@ export class JoinRequest {
     return zone === '' || member === undefined || member.zone === zone;
   }
 
-  /** A node that is bound to particular addresses may not listen on the one from which it connects. */
   private ownHost(localAddress: string): string {
     const { values } = this.node.settings;
-    const { host } = addressOf(localAddress);
-    const bound = values['bind'].map((each) => each.replace(/^-/, ''));
-    const listensThere = bound.some((each) => [host, '*', '0.0.0.0', '::', '::*'].includes(each));
-    const other = listensThere
-      ? undefined
-      : bound.find((each) => isIP(each) !== 0 && !['127.0.0.1', '::1'].includes(each));
-    return values['announce-host'] || values['replica-announce-ip'] || (other ?? host);
+    return values['announce-host'] || values['replica-announce-ip'] || reachableHost(localAddress, values['bind']);
   }
 
   private get ownPort(): number {

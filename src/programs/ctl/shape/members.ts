@@ -11,7 +11,11 @@ export type Removal = { readonly words: ChangeRequest; readonly text: string } |
 
 /** Returns null if no member of this group goes. A master that goes first hands over to a replica that stays. */
 export function nextRemoval(members: readonly MemberRow[], replicas: number, usesOrdinals: boolean): Removal | null {
-  const sorted = [...members].sort((a, b) => a.id.localeCompare(b.id, 'en', { numeric: true }));
+  // Unfit members go first, because otherwise a group could be left with a dead replica as its only one.
+  const unfitness = (member: MemberRow): number => Number(!usesOrdinals && memberProblem(member) !== null);
+  const sorted = members.toSorted(
+    (a, b) => unfitness(a) - unfitness(b) || a.id.localeCompare(b.id, 'en', { numeric: true }),
+  );
   const leaving = usesOrdinals ? sorted.filter(({ id }) => ordinalOf(id) > replicas) : sorted.slice(replicas + 1);
   if (leaving.length === 0) return null;
   const staying = sorted.filter((member) => !leaving.includes(member));

@@ -23,7 +23,10 @@ export const SHAPE_VERB = change(
     daily: ['change', 'add or remove groups, which are the shards: shape --groups 3'],
     options: [
       ['--groups <count>', 'groups 1 to this number stay or are awaited; the others are emptied and deleted'],
-      ['--replicas <count>', 'replicas of each group; the members with the highest names go (default: as before)'],
+      [
+        '--replicas <count>',
+        'replicas of each group; unfit members go first, then those with the highest names (default: as before)',
+      ],
       ['--dry-run', 'only say what would happen'],
       ['--prepare', 'only record the shape and remove what goes; do not wait for new nodes'],
       ['--ordinals', 'hosts end in -0, -1 and so on, as in a StatefulSet; exactly those above --replicas go'],

@@ -204,7 +204,8 @@ export class Years extends Cluster {
   async play({ events, fill, founders, groups }: Story): Promise<void> {
     const { operator } = this;
     const peers = Array.from({ length: founders }, () => operator.newName());
-    operator.flags = ['--server', 'maxmemory-policy', 'allkeys-lru'];
+    // The keys must take their share of the memory, but equal values would shrink to nothing.
+    operator.flags = ['--server', 'maxmemory-policy', 'allkeys-lru', '--server', 'value-compression', 'no'];
     for (const name of peers) operator.setUp(name, peers, USUAL_BYTES, ['--groups', String(groups)]);
     await operator.mend();
     const count = Math.floor((fill * groups * roomIn(USUAL_BYTES / groups)) / SCALE / VALUE.length);
