@@ -73,7 +73,7 @@ export { isInSync, NO_MIRROR, Progress, remedyOf, type Running } from './import/
 export { retrySwitch } from './import/retry-switch';
 export { ImportSteps, type ImportContext, type Verified } from './import/steps';
 export { checkedRules, checkLockOut, type LockOutContext } from './lock-out';
-export { readLoad, type ClusterLoad, type SlowRow } from './load';
+export { OF_DAEMONS, readLoad, type ClusterLoad, type SlowRow } from './load';
 export { logIn, type ConnectOptions, type NodeLogin } from './login';
 export { notFound, Problem, STATUSES } from './problem';
 export { refuseOtherWriters } from './import/other-writers';

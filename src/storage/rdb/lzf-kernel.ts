@@ -61,7 +61,9 @@ const SHORT_MATCH_MAX = 12;
  * are too distant for a match, and the table need not be cleared.
  */
 const ORIGIN_LIMIT = 2 ** 29;
-let origin = DISTANCE_MAX;
+/** An empty entry must be too distant even from the first byte. */
+const ORIGIN_MIN = DISTANCE_MAX + 1;
+let origin = ORIGIN_MIN;
 
 let kernels: Readonly<Record<'pack' | 'packQuickly' | 'unpack', Kernel>> | null = null;
 
@@ -93,7 +95,7 @@ export function compressByKernel(
   const { bytes } = workspace();
   if (origin > ORIGIN_LIMIT) {
     bytes.fill(0, LZF_TABLE_AT, LZF_TABLE_AT + 4 * TABLE_SLOTS);
-    origin = DISTANCE_MAX;
+    origin = ORIGIN_MIN;
   }
   const at = stage(source, start, end);
   const resultEnd = isExact

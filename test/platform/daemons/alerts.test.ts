@@ -59,11 +59,11 @@ async function startPrometheus(testbed: Testbed, alertmanager: string): Promise<
 }
 
 /** Makes one key hot, and causes an error of the proxy. */
-async function sendTraffic(testbed: Testbed): Promise<void> {
+async function sendTraffic(testbed: Testbed, command = 'INCR'): Promise<void> {
   const url = new URL((await testbed.cachectl('clusters url shop')).trim());
   const client = await connectTo({ host: url.hostname, port: Number(url.port) });
   await client.command('AUTH', url.password);
-  await client.pipeline([['NOSUCHCOMMAND'], ...Array.from({ length: 10_000 }, () => ['INCR', 'hot'])]);
+  await client.pipeline([['NOSUCHCOMMAND'], ...Array.from({ length: 10_000 }, () => [command, 'hot'])]);
   await client.close();
 }
 
@@ -142,6 +142,12 @@ test.skipIf(!hasPrograms)('cache-admin and Prometheus watch a cluster alike', as
       .filter((line) => /Alert|rule/.test(line) && !OF_THE_MACHINE.test(line)),
   ).toEqual([]);
   await testbed.cachectl('drills run shop proxy-kill --yes');
+  // Only a cache that is read estimates its hits.
+  await testbed.cachectl('clusters set shop --setting maxmemory-policy=allkeys-lru --yes');
+  await until('an estimate of the hits', async () => {
+    await sendTraffic(testbed, 'GET').catch(() => undefined);
+    return (await instant('slotcache_server_estimated_hit_ratio{factor="2"}')).length > 0;
+  });
 
   // A master is frozen, and the agent of a proxy's host ends.
   const master = (await testbed.cluster('shop')).nodes.find(({ role }) => role === 'master')!;

@@ -115,6 +115,13 @@ describe('LZF', () => {
     expect(compressed(source, source.length)).toEqual(first);
   });
 
+  test('the quick compressor finds no match before the first byte, also when its table is empty again', () => {
+    const [zeros, into] = [Buffer.alloc(64), new Bytes()];
+    const results = new Set<string>();
+    for (let i = 0; i < 70_000; i++) results.add(compressByKernel(zeros, 0, 64, 64, into, false).toLatin1());
+    expect([...results].map((each) => decompressed(Buffer.from(each, 'latin1'), 64))).toEqual([zeros]);
+  });
+
   test('the quick compressor gives up if the first bytes have not shrunk', () => {
     const noise = createHash('shake128', { outputLength: 1000 }).digest();
     const tried = (...parts: Buffer[]) => {

@@ -136,6 +136,10 @@ export abstract class ReplyQueue implements Flushable {
     this.owed--;
   }
 
+  countPlain(bytes: number): void {
+    this.plainBytes += bytes;
+  }
+
   /** Takes a reply for one of the tickets. */
   take(ticket: Ticket, buffer: Uint8Array, start: number, end: number): void {
     this.owed--;

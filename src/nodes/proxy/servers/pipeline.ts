@@ -293,7 +293,7 @@ export abstract class Pipeline implements Flushable {
     this.runEnd = end;
     session.countReply();
     // `endRun` counts the whole run as plain.
-    if (this.parser.kind === ERROR) session.plainBytes -= end - start;
+    if (this.parser.kind === ERROR) session.countPlain(start - end);
     if (--ticket.owed > 0) return;
     this.inFlight.shift();
     session.advance();
@@ -313,7 +313,7 @@ export abstract class Pipeline implements Flushable {
     const { runSession } = this;
     if (runSession === null) return;
     runSession.out.bytes(chunk, this.runStart, this.runEnd);
-    runSession.plainBytes += this.runEnd - this.runStart;
+    runSession.countPlain(this.runEnd - this.runStart);
     this.runSession = null;
   }
 

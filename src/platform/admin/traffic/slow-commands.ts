@@ -5,7 +5,7 @@
 import * as v from 'valibot';
 import { groupBy } from '../../../base';
 import { nameAndKeyIn } from '../../../commands';
-import { OF_DAEMONS } from '../../../operations/load';
+import { OF_DAEMONS } from '../../../operations';
 import { isOwnCheck } from '../clusters/probe-keys';
 import { nodesOf } from '../clusters/records';
 import type { SlowCommand, SlowCommandGroup, SlowCommands } from './answers';
