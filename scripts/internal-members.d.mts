@@ -1,4 +1,4 @@
-import type TypeScript from '@typescript/typescript6';
+import type TypeScript from 'typescript';
 
 export const ts: typeof TypeScript;
 export function publicMembersOf(node: TypeScript.Node): string[] | null;

@@ -8,7 +8,7 @@
 import { createRequire } from 'node:module';
 
 // An import would first search all of this large file for its exports.
-export const ts = createRequire(import.meta.url)('@typescript/typescript6');
+export const ts = createRequire(import.meta.url)('typescript');
 
 const commentOf = (node) => node.getSourceFile().text.slice(node.pos, node.getStart());
 

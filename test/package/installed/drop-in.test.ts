@@ -147,7 +147,7 @@ test.each([
 test('the types fit those of both versions', async () => {
   const files = 'types.cts types.mts older/types.cts older/types.mts';
   const options = `--noEmit --strict --skipLibCheck --module node16 --types node ${files}`.split(' ');
-  expect(await run(project, 'node', join(ROOT, 'node_modules/typescript/bin/tsc'), ...options)).toBe('');
+  expect(await run(project, 'node', join(ROOT, 'node_modules/tsgo/bin/tsc'), ...options)).toBe('');
 });
 
 test.each(['node', ...(hasRuntimes ? Object.values(RUNTIMES) : [])])(

@@ -78,7 +78,7 @@ test('the gateway, the cache and the counter of the pages are strict TypeScript'
   const files = programs.map((_, i) => `strict-${i}.mts`);
   for (const [i, program] of programs.entries()) writeFileSync(inProject(files[i]), program);
   const options = '--noEmit --strict --skipLibCheck --module node16 --types node'.split(' ');
-  expect(await run(project, 'node', join(ROOT, 'node_modules/typescript/bin/tsc'), ...options, ...files)).toBe('');
+  expect(await run(project, 'node', join(ROOT, 'node_modules/tsgo/bin/tsc'), ...options, ...files)).toBe('');
 });
 
 test.each(['--maxWorkers=2', '--detectOpenHandles'])('in Jest with %s', async (flag) => {

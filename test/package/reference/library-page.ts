@@ -3,7 +3,7 @@
  * a link to an example are copied from that file. All that follows the marker comes from declarations and comments.
  */
 import assert from 'node:assert';
-import type TypeScript from '@typescript/typescript6';
+import type TypeScript from 'typescript';
 import { isInternal, publicMembersOf, ts } from '../../../scripts/internal-members.mjs';
 import { exampleOf } from '../examples/example';
 import { code, markdownTable } from './markdown-table';

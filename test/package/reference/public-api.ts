@@ -3,7 +3,7 @@
  */
 import { readdirSync } from 'node:fs';
 import { relative, resolve } from 'node:path';
-import type TypeScript from '@typescript/typescript6';
+import type TypeScript from 'typescript';
 import { isInternal, publicMembersOf, ts } from '../../../scripts/internal-members.mjs';
 
 const folder = resolve(import.meta.dirname, '../../../src/public');

@@ -4,6 +4,7 @@
 import { spawnSync } from 'node:child_process';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, onTestFinished, test } from 'vitest';
 import { PANELS } from '../../../src/platform/admin/alerts/dashboard';
 import { parsePromql, type Labels } from '../../../src/platform/admin/alerts/promql';
@@ -59,11 +60,11 @@ async function startPrometheus(testbed: Testbed, alertmanager: string): Promise<
 }
 
 /** Makes one key hot, and causes an error of the proxy. */
-async function sendTraffic(testbed: Testbed, command = 'INCR'): Promise<void> {
+async function sendTraffic(testbed: Testbed, command = 'INCR', length = 10_000): Promise<void> {
   const url = new URL((await testbed.cachectl('clusters url shop')).trim());
   const client = await connectTo({ host: url.hostname, port: Number(url.port) });
   await client.command('AUTH', url.password);
-  await client.pipeline([['NOSUCHCOMMAND'], ...Array.from({ length: 10_000 }, () => [command, 'hot'])]);
+  await client.pipeline([['NOSUCHCOMMAND'], ...Array.from({ length }, () => [command, 'hot'])]);
   await client.close();
 }
 
@@ -142,10 +143,11 @@ test.skipIf(!hasPrograms)('cache-admin and Prometheus watch a cluster alike', as
       .filter((line) => /Alert|rule/.test(line) && !OF_THE_MACHINE.test(line)),
   ).toEqual([]);
   await testbed.cachectl('drills run shop proxy-kill --yes');
-  // Only a cache that is read estimates its hits.
+  // Only a cache that is read estimates its hits. A burst of reads would make its sample too small for that.
   await testbed.cachectl('clusters set shop --setting maxmemory-policy=allkeys-lru --yes');
   await until('an estimate of the hits', async () => {
-    await sendTraffic(testbed, 'GET').catch(() => undefined);
+    await sendTraffic(testbed, 'GET', 200).catch(() => undefined);
+    await sleep(500);
     return (await instant('slotcache_server_estimated_hit_ratio{factor="2"}')).length > 0;
   });
 
