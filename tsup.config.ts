@@ -139,6 +139,8 @@ const cheapenImports: Plugin = {
     if (this.options.outDir !== 'dist' || (entryPoint !== undefined && !/^src\/(public|testing)\//.test(entryPoint)))
       return null;
     const heads = new Set<string>();
+    // A bundled library needs this global as soon as it is loaded, and Jest's jsdom lacks it.
+    if (code.includes('new TextDecoder(')) heads.add('const { TextDecoder } = process.getBuiltinModule("util");\n');
     const body = new MagicString(code).replace(IMPORT, (line: string, clause?: string) => {
       const source = line.split('"')[1];
       if (clause === undefined) return '';

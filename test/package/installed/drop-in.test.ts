@@ -2,7 +2,7 @@
  * The recipes of docs/guides/testing.md with the installed package: in Jest and Vitest, with both versions of ioredis, and under
  * Bun and Deno. A run that leaves something open does not end.
  */
-import { cpSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { buildSync } from 'esbuild';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -137,11 +137,13 @@ test.each([
   [5, `${JEST} mapped.test.cjs -c mapper.json`, EXAMPLE_COUNT + 1],
   [5, `${VITEST} mapped.test.mjs -c alias.mjs --environment=jsdom`, EXAMPLE_COUNT + 1],
 ])('with ioredis %i: %s', async (version, line, numPassedTests) => {
-  const output = await runLine(
+  const report = join(project, 'report.json');
+  rmSync(report, { force: true });
+  await runLine(
     version === 5 ? older : project,
-    `NODE_OPTIONS=--require=./guard.cjs ${project}/node_modules/.bin/${line}`,
+    `NODE_OPTIONS=--require=./guard.cjs ${project}/node_modules/.bin/${line} --outputFile=${report}`,
   );
-  expect(JSON.parse(output)).toMatchObject({ numPassedTests, success: true });
+  expect(JSON.parse(readFileSync(report, 'utf8'))).toMatchObject({ numPassedTests, success: true });
 });
 
 test('the types fit those of both versions', async () => {
