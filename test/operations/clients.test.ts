@@ -7,6 +7,7 @@ import { realTimers } from '../../src/base';
 import { Client } from '../../src/net';
 import { startCluster } from '../../src/public/testing';
 import type { ClusterLoad, ClientList } from '../../src/operations';
+import type { DataNode } from '../../src/nodes/server';
 import { ctlOf } from '../nodes/mirror/stage';
 
 describe.each(['direct', 'cluster'])('a client at a proxy, and a %s client', (way) => {
@@ -67,11 +68,13 @@ describe.each(['direct', 'cluster'])('a client at a proxy, and a %s client', (wa
   });
 
   test('count once in the load, and are named with their slow commands', async () => {
-    const { far, json, near } = await start();
+    const { cluster, far, json, near } = await start();
     const load = async (): Promise<ClusterLoad> => (await json<{ load: ClusterLoad }>('top --interval 0.1')).load;
     await expect.poll(async () => (await load()).missing).toEqual([]);
     await Promise.all([near, far].flatMap((client) => [1, 2, 3].map(() => client.command('INCR', 'shop:cart:7'))));
     await Promise.all([near.command('KEYS', 'near*'), far.command('KEYS', 'far*')]);
+    // The commands of the daemons would push these out of the report within a second.
+    (cluster.node('1 master').node as DataNode).settings.assign({ 'slowlog-log-slower-than': -1 });
     await expect.poll(load).toMatchObject({
       keys: [{ name: 'shop:cart:7', samples: 6 }],
       prefixes: [{ name: 'shop:cart:', samples: 6 }],

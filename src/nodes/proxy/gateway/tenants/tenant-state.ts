@@ -139,7 +139,8 @@ export class TenantState {
   refusalOf(bytes: number, waitMs: number): string | null {
     const { perSecond, requestBytes = Infinity } = this.limits;
     if (bytes > requestBytes) return overLimit('requestBytes', `is ${requestBytes}, and the request has ${bytes}`);
-    if (waitMs <= DELAY_MS_MAX) return null;
+    // A sum of fractional times may be a little above its exact value.
+    if (Math.round(waitMs) <= DELAY_MS_MAX) return null;
     return overLimit('perSecond', `is ${perSecond}, and the command would wait for over ${DELAY_MS_MAX} ms`);
   }
 
