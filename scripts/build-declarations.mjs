@@ -1,5 +1,5 @@
 /**
- * Writes the type declarations of the package. The compiler emits one file for each source file, and Rollup joins what the public names
+ * Writes the type declarations of the package. tsgo emits one file for each source file, and Rollup joins what the public names
  * need into a few files in dist/types. Internal members are left out, and with them the types that only they need.
  *
  * Those are .d.cts files, which both formats can import. So each entry point has two short files that only export from them.

@@ -12,7 +12,7 @@ import { seconds, SummaryReporter } from './test-reporter.mjs';
 
 const EDITED = editedFiles();
 const CHECKS = {
-  // The linter has the compiler inside, so one pass does both. An edit can break the types of any other file.
+  // The linter has the compiler of tsgo inside, so one pass does both. An edit can break the types of any other file.
   'types and lint': 'node_modules/oxlint/bin/oxlint --type-aware --type-check',
   'format of edited files': `node_modules/prettier/bin/prettier.cjs --cache --check -u ${EDITED.join(' ')}`,
 };

@@ -38,6 +38,13 @@ export type CacheErrorCode =
   | 'TIMEOUT' // no reply in time; a script has exceeded its limit
   | 'UNKNOWN_OUTCOME'; // the operation may or may not have been executed, or may still be
 
+/** The `capabilities` of a cache. Keyv 6 first reads `expires`, and would otherwise take the cache for a Map. */
+export const NO_STORE_OF_KEYV_6 = {
+  get expires(): never {
+    throw new CacheError('BAD_SETTING', "Keyv 6 needs keyvStore(cache), from 'slotcache/cache', as its store");
+  },
+};
+
 /** Checks an invariant. It stays enabled in production, because a wrong result is worse than none. */
 export function assert(condition: boolean, message: string): asserts condition {
   if (!condition) throw new Error(`assertion failed: ${message}`);

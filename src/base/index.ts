@@ -15,6 +15,7 @@ export {
   CacheError,
   LimitReached,
   MemoryLimitReached,
+  NO_STORE_OF_KEYV_6,
   systemReason,
   type CacheErrorCode,
 } from './errors';

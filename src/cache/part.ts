@@ -1,6 +1,6 @@
 /** Part: the methods of a cache or of one of its parts. It checks their arguments, and adds its prefix and its options. */
 import { types } from 'node:util';
-import { CacheError, demand, nextTurn, realClock, realTimers } from '../base';
+import { CacheError, demand, nextTurn, NO_STORE_OF_KEYV_6, realClock, realTimers } from '../base';
 import type { Entries } from './entries';
 import { encodedWith, type Load } from './loads';
 import {
@@ -67,13 +67,9 @@ export class Part<Value> implements CachePart<Value> {
     readonly isTtlGiven: boolean,
   ) {}
 
-  /** Keyv 6 first reads `expires`. It would take a cache for a Map, and then neither list nor clear a namespace. */
+  /** Keyv 6 would neither list nor clear a namespace. */
   get capabilities(): object {
-    return {
-      get expires(): never {
-        throw new CacheError('BAD_SETTING', "Keyv 6 needs keyvStore(cache), from 'slotcache/cache', as its store");
-      },
-    };
+    return NO_STORE_OF_KEYV_6;
   }
 
   /** This and `fetch` are not `async`, which would make a new promise for each hot read. */

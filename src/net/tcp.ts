@@ -31,13 +31,12 @@ const HAS_NODE_INTERNALS = !('Bun' in globalThis || 'Deno' in globalThis);
 const COPIED_BYTES_MAX = 4096;
 
 class TcpConnection extends SocketConnection {
-  private stream: StreamWriter | null = null;
   /** Whether the last write had to wait. */
   private isBehind = false;
   /** The event 'drain' would come only after many bytes have waited. */
-  private readonly written = (): void => {
+  private readonly stream = new StreamWriter(this.socket, () => {
     if (this.isBehind && this.isWritable && this.socket.writableLength === 0) this.handler.drained?.();
-  };
+  });
 
   get unsentBytes(): number {
     return this.socket.writableLength;
@@ -50,8 +49,7 @@ class TcpConnection extends SocketConnection {
   }
 
   write(bytes: Uint8Array, sent?: (bytes: Uint8Array) => void): boolean {
-    this.isBehind =
-      this.isWritable && !(this.stream ??= new StreamWriter(this.socket, this.written)).write(bytes, sent);
+    this.isBehind = this.isWritable && !this.stream.write(bytes, sent);
     return !this.isBehind;
   }
 }

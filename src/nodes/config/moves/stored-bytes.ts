@@ -21,15 +21,19 @@ export function storedBytesOf({ host, monitor }: MoveContext, target: NodeInfo, 
   const all = [{ from: target, bytes: target.memory.usedBytes }, ...arrivals];
   const plainBytesOf = ({ bytes, from }: Arrival): number => bytes / presentDensityOf(from);
   const compressedBytes = sum(all, (each) => plainBytesOf(each) * (densityOf(each.from) ?? usualDensity));
-  const { savedBytes = 0, savedBytesMax = 0 } = target.compression ?? {};
-  return Math.round(Math.max(compressedBytes, sum(all, plainBytesOf) - Math.max(savedBytes, savedBytesMax)));
+  return heldBytesOf(target, sum(all, plainBytesOf), compressedBytes);
 }
 
 /** What a node holds once it has compressed all that it may. */
 export function compressedBytesOf(info: NodeInfo): number {
-  const { savedBytes = 0, savedBytesMax = 0 } = info.compression ?? {};
-  const plainBytes = info.memory.usedBytes + savedBytes;
-  return Math.round(Math.max(plainBytes * (densityOf(info) ?? 1), plainBytes - Math.max(savedBytes, savedBytesMax)));
+  const plainBytes = info.memory.usedBytes + (info.compression?.savedBytes ?? 0);
+  return heldBytesOf(info, plainBytes, plainBytes * (densityOf(info) ?? 1));
+}
+
+/** A node stops compressing when it has saved as much as it may. */
+function heldBytesOf({ compression }: NodeInfo, plainBytes: number, compressedBytes: number): number {
+  const { savedBytes = 0, savedBytesMax = 0 } = compression ?? {};
+  return Math.round(Math.max(compressedBytes, plainBytes - Math.max(savedBytes, savedBytesMax)));
 }
 
 function presentDensityOf(info: Arrival['from']): number {

@@ -110,7 +110,7 @@ export class Message {
 
   get isWrite(): boolean {
     const { spec } = this;
-    return spec !== null && (spec.isWrite || (isScript(spec) && (spec.flags & FLAG_READONLY) === 0));
+    return spec !== null && mayWrite(spec);
   }
 
   /** The message must have a name. */
@@ -196,4 +196,9 @@ function limitOf(rules: readonly string[]): string {
     checkedLimits.set(rules, `\n${String(user)}`);
   }
   return checkedLimits.get(rules)!;
+}
+
+/** A script counts as a write unless its command is read-only. */
+export function mayWrite(spec: CommandSpec): boolean {
+  return spec.isWrite || (isScript(spec) && (spec.flags & FLAG_READONLY) === 0);
 }

@@ -6,21 +6,13 @@
  * way only while none of its commands is in the middleware, and the other way only while `owed` is 0. That keeps the order.
  */
 import { asBuffer, copyBytes, decodeUtf8, KIB, widen, type Output } from '../../../base';
-import {
-  commands,
-  endLine,
-  findKeys,
-  FLAG_BLOCKING,
-  FLAG_READONLY,
-  KeyPositions,
-  type CommandSpec,
-} from '../../../commands';
+import { commands, endLine, findKeys, FLAG_BLOCKING, KeyPositions, type CommandSpec } from '../../../commands';
 import { hasOnlyKeys, type Tenant } from '../../../parts/tenants';
 import { BatchedCommand, HEAD_BYTES_MAX, replyTypes, writeHead, type ReceivedCommand } from '../../../resp';
 import type { ProxyNode } from '../proxy-node';
 import { isScript } from '../servers/outcomes';
 import type { GatewayClient } from './gateway-client';
-import { Message } from './message';
+import { mayWrite, Message } from './message';
 import { TENANT, type Command } from './middleware';
 import type { Request } from './relay';
 import type { Owner } from './tenants/limits';
@@ -135,9 +127,8 @@ export class PrefixShortcut implements Request {
     const { database, reply, user } = session;
     if (user.name !== this.user.bytes) this.user = { bytes: user.name, text: decodeUtf8(user.name) };
     try {
-      const isWrite = spec.isWrite || (isScript(spec) && (spec.flags & FLAG_READONLY) === 0);
       const tenant = this.tenantOf!(
-        new LazyCommand(command, spec.name, isWrite, this.user.text, database, reply.protocol, client),
+        new LazyCommand(command, spec.name, mayWrite(spec), this.user.text, database, reply.protocol, client),
       );
       const bytesMax = commandEnd - commandStart + argc * ((tenant?.prefix.length ?? 0) + HEAD_BYTES_MAX);
       return bytesMax > prefixed.buffer.length ? null : tenant;

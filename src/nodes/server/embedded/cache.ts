@@ -7,6 +7,7 @@
 import {
   ASYNC_DISPOSE,
   CacheError,
+  NO_STORE_OF_KEYV_6,
   checkOptions,
   demand,
   escapeGlob,
@@ -147,13 +148,9 @@ class EmbeddedCache implements Cache {
     return this.node.memory.usedBytes();
   }
 
-  /** Keyv 6 first reads `expires`. It would take a cache for a Map, and then give it objects, which it cannot store. */
+  /** Keyv 6 would give it objects, which it cannot store. */
   get capabilities(): object {
-    return {
-      get expires(): never {
-        throw new CacheError('BAD_SETTING', "Keyv 6 needs keyvStore(cache), from 'slotcache/cache', as its store");
-      },
-    };
+    return NO_STORE_OF_KEYV_6;
   }
 
   get(key: CommandArgument): string | undefined {
