@@ -31,7 +31,8 @@ export function ctlOf(servers: string) {
     let text = '';
     const add = (part: string): void => void (text += part);
     const code = await runProgram(['--servers', servers, ...line.split(' ')], { out: add, err: add });
-    return `${code} ${text.trim()}`;
+    // Only a slow machine prints this line.
+    return `${code} ${text.replace(/^waiting for \S+ to answer [A-Z]+\n/gm, '').trim()}`;
   };
 }
 

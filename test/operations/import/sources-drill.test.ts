@@ -62,14 +62,15 @@ describe.skipIf(oracleVersion === null)('an import', { timeout: 120_000 }, () =>
     await stop();
   });
 
-  test.each([{ name: 'the oracle', server: 'redis-server' }, ...installedPeers()])(
+  const oracle = {
+    name: 'the oracle',
+    start: (settings: string[]) => startRedis({ settings, program: 'redis-server' }),
+  };
+  test.each([oracle, ...installedPeers()])(
     'copies the users and settings of $name on request, shows in status, and names what stays behind',
-    async ({ server }) => {
+    async (peer) => {
       const settings = ['--notify-keyspace-events', 'Ex', '--maxmemory-policy', 'allkeys-lfu', '--timeout', '300'];
-      const [source, { ctl, must, proxies }] = await Promise.all([
-        startRedis({ settings, program: server }),
-        startStage(),
-      ]);
+      const [source, { ctl, must, proxies }] = await Promise.all([peer.start(settings), startStage()]);
       await source.say('ACL', 'SETUSER', 'jobs', 'on', '>pw of jobs', '~jobs:*', '&*', '+@all', '-keys', '-pfdebug');
       await source.say('ACL', 'SETUSER', 'open', 'on', 'nopass', '~*', '+@all');
       await source.say('ACL', 'SETUSER', 'ours', 'on', '>theirs', '~*', '+@all');

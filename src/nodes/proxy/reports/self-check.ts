@@ -76,7 +76,7 @@ export class SelfCheck {
   private send(report: SelfReport): void {
     const { controlPlane, load, tracing } = this.node;
     const hasLoad = this.wantsLoad;
-    controlPlane!.sendReport(hasLoad ? { ...report, load: loadReportOf(load, tracing.slowLog) } : report, (answer) => {
+    controlPlane?.sendReport(hasLoad ? { ...report, load: loadReportOf(load, tracing.slowLog) } : report, (answer) => {
       // An error comes from a config server that is too old for reports.
       const bits = typeof answer === 'number' ? answer : 0;
       this.wantsLoad = (bits & REPORT_ANSWER.wantsLoad) !== 0;

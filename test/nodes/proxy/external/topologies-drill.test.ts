@@ -48,8 +48,8 @@ async function proxyFor(target: Partial<DualWrite> & { port: number }) {
     dualWrite = { ...dualWrite, ...fields, version: dualWrite.version + 1 };
     proxy.node.acceptView(view.with({ version: dualWrite.version, dualWrite }));
   }
-  function connect(): Redis {
-    const client = new Redis({ port: proxy.port, host: '127.0.0.1', protocol: 2, retryStrategy: () => null });
+  function connect(retryMs: number | null = null): Redis {
+    const client = new Redis({ port: proxy.port, host: '127.0.0.1', protocol: 2, retryStrategy: () => retryMs });
     onTestFinished(() => client.disconnect());
     return client;
   }
@@ -323,13 +323,16 @@ describe.skipIf(oracleVersion === null)('a Redis Cluster', () => {
     const { client, connect, isReachable, node, say } = await start();
     const [dead, alive] = [tagAt(0, 'dead'), tagAt(1, 'dead')];
     const got: string[] = [];
-    await connect()
+    // Subscribers that may have missed messages are closed, and these subscribe again.
+    let closed = 0;
+    const subscriber = () => connect(10).on('close', () => closed++);
+    await subscriber()
       .on('message', (_, message) => got.push(message))
       .subscribe('news');
     await client.set(dead, 1);
     await cluster.masters[0].say('SET', dead, '1');
     await cluster.masters[0].say('WAIT', '1', '0');
-    await connect().ssubscribe(dead);
+    await subscriber().ssubscribe(dead);
     await cluster.masters[0].stop();
     await poll(() => node.external.report).toContain(`:${cluster.port}`);
     const waiting = Promise.all([client.incr(dead), client.incr(dead), client.del(dead, alive)]);
@@ -338,7 +341,8 @@ describe.skipIf(oracleVersion === null)('a Redis Cluster', () => {
     expect(await waiting).toEqual([2, 3, 1]);
     await isReachable();
     await poll(() => say(`SPUBLISH ${dead} a`)).toBe(1);
-    expect(node.broker.gaps).toBe(1);
+    expect([node.broker.gaps, closed]).toEqual([1, 2]);
+    await poll(() => say('PUBSUB NUMSUB news')).toEqual(['news', 1]);
     await say('PUBLISH news a');
     await poll(() => got).toEqual(['a']);
     await expect(client.wait(0, 1)).rejects.toThrow('cannot be confirmed');
