@@ -79,7 +79,13 @@ test('starts a cluster, prints its addresses, survives the loss of a master, and
   await client.close();
 
   const [, scaleOut] = /^ {2}redis-benchmark .* & (.*)$/m.exec(cluster.stdout)!;
-  expect(execSync(scaleOut, { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' })).toMatch(/6 of 6 moves done/);
+  const run = (line: string): string => execSync(line, { cwd: ROOT, encoding: 'utf8', stdio: 'pipe' });
+  expect(scaleOut).toMatch(/ shape --groups 3$/);
+  expect(run(`${scaleOut} 2>&1`)).toMatch(/6 of 6 moves done.*done: groups 3/s);
+
+  // The manual of 0.5.0 makes a group of the spare server.
+  for (const verb of ['groups create 4', `groups add 4 127.0.0.1:${listening[8]}`, 'rebalance --yes'])
+    run(scaleOut.replace('shape --groups 3', verb));
   expect(await sizeOf(listening[8])).toBeGreaterThan(0);
 
   const ending = await cluster.kill('SIGINT');

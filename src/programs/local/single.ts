@@ -1,6 +1,6 @@
 /**
  * `npx slotcache` and `npm start`: a whole cluster on this machine. It runs three config servers, some groups of a
- * master and a replica, one proxy, and a spare server to scale out with. Each daemon is a process of its own, as in
+ * master and a replica, one proxy, and a spare server for a group that is added by hand. Each daemon is a process of its own, as in
  * production. The program prints where everything listens, then every event, and stops all processes on Ctrl-C.
  *
  * A daemon that dies is restarted after some seconds, so that a failover can be watched from both sides: kill a master,
@@ -145,7 +145,9 @@ async function run(): Promise<void> {
     console.log(
       `  ${process.platform === 'win32' ? 'taskkill /f /pid' : 'kill -9'} ${processes.pidOf(victim.name)}   and watch its replica take over`,
     );
-  console.log(`\n  Add a group and move slots to it, under load:\n  ${scaleOutLine(proxy, configs[0], spare)}`);
+  const program = `npx slotcache${configs[0].port === CONFIG_PORT ? '' : ` --servers ${configServers[0]}`}`;
+  const load = `redis-benchmark -p ${proxy.port} -t set,get -r 100000 -n 200000 -q`;
+  console.log(`\n  Add a group under load:\n  ${load} & ${program} shape --groups ${options.groups + 1}`);
   console.log(`\n  Logs: ${directory}. Ctrl-C stops everything.\n`);
   followEvents(configs.map(({ port }) => ({ host: HOST, port })));
   trimForGood();
@@ -186,12 +188,6 @@ async function followShape(configs: readonly TcpAddress[]): Promise<void> {
       await control.change('GROUP ADD', group, HOST, server.port, 'ZONE', server.zone);
     }
   }
-}
-
-function scaleOutLine(proxy: Plan, config: Plan, { group, port }: Server): string {
-  const program = `npx slotcache${config.port === CONFIG_PORT ? '' : ` --servers ${HOST}:${config.port}`}`;
-  const steps = [`groups create ${group}`, `groups add ${group} ${HOST}:${port}`, 'rebalance --yes'];
-  return `redis-benchmark -p ${proxy.port} -t set,get -r 100000 -n 200000 -q & ${steps.map((step) => `${program} ${step}`).join(' && ')}`;
 }
 
 async function connectTo(port: number): Promise<Client> {
