@@ -118,6 +118,23 @@ test('a sharp drop is an event, but moves, expiry, a busy queue and a small drop
     expect(startMs - Date.parse(UNDO.exec(events[0].text)![1])).toSatisfy((ms: number) => ms > -50 && ms < 1000);
   }));
 
+test('a drop of many keys that are a small share is no event, but the log names its client and its time', () =>
+  play({ files: 'everysec' }, async (stage) => {
+    const next = watch(stage);
+    const { deletions, world } = stage.masterOf(1).node;
+    const log = vi.spyOn(world, 'log');
+    await stage.viaProxy(fill(7000));
+    await stage.runFor(1500);
+    for (const keys of [keysOf(999), keysOf(1999).slice(999)]) {
+      await stage.viaProxy('CLIENT SETNAME job', `UNLINK ${keys.join(' ')}`);
+      expect(await next(13_000)).toEqual([]);
+    }
+    expect(log.mock.calls.map(([, line]) => line).filter((line) => line.includes('UNLINK'))).toEqual([
+      expect.stringMatching(/drop by 1000\. .* --match .* restore --at \S+Z \(user "default" at \S+, named "job"\)$/),
+    ]);
+    expect(deletions.sharpDrops).toBe(0);
+  }));
+
 test('the history of a cluster reaches as far back as that of each group with slots', () =>
   play({ priorities: [100, 100] }, async (stage) => {
     await stage.move('0-511', 2);

@@ -208,6 +208,7 @@ test('a restore shows what it would do, and can be undone', async () => {
   expect((await asked.ended).code).toBe(2);
   for (const line of ['return, such as "cart:gone"', 'change, such as "cart:changed"', 'go, such as "cart:new"'])
     expect(asked.log).toContain(`1 keys ${line}`);
+  expect(asked.log).toContain('they lose their later writes');
   expect(differences(await readState(), before)).toEqual([]);
   const { undo, ...outcome } = await restore(second, '--match', 'cart:*', '--flush');
   expect(outcome).toEqual({ keys: 3, evicted: 0, return: 1, change: 1, same: 1, go: 1 });

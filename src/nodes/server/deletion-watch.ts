@@ -1,6 +1,7 @@
 /**
  * DeletionWatch: notices flushes, swaps and sharp drops of keys. It logs each, and lists it in INFO MEMBER for a while, so
- * that a later leader of the config servers finds it too.
+ * that a later leader of the config servers finds it too. A drop of many keys that are only a small share is just logged,
+ * because applications cause such drops all day.
  *
  * Only the commands of clients count. The count of keys may fall for other reasons (expiry, eviction, a move, a full
  * synchronisation), so in each second a drop grows by no more than DEL and UNLINK have deleted. New keys reduce it, so a
@@ -120,14 +121,16 @@ export class DeletionWatch {
     const ageMs = nowMs - drop.atMs;
     if (!isSharp(drop.keys, drop.ofKeys)) {
       const keysDue = (SHARP.share * drop.ofKeys * Math.max(0, ageMs - DROP_MS.patience)) / SHARP.withinMs;
-      if (drop.keys <= keysDue || nowMs - drop.grownMs > DROP_MS.patience) this.drop = null;
-    } else if (nowMs - drop.grownMs >= DROP_MS.pause || ageMs >= DROP_MS.max) {
-      const [most] = [...this.credits.values()].sort((a, b) => b.keys - a.keys);
-      this.drop = null;
+      if (drop.keys > keysDue && nowMs - drop.grownMs <= DROP_MS.patience) return;
+    } else if (nowMs - drop.grownMs < DROP_MS.pause && ageMs < DROP_MS.max) return;
+    const [most] = [...this.credits.values()].sort((a, b) => b.keys - a.keys);
+    const facts = { command: 'DEL', sender: most?.keys > drop.keys / 2 ? most.sender : null, ...drop };
+    this.drop = null;
+    this.credits.clear();
+    if (isSharp(drop.keys, drop.ofKeys)) {
       this.sharpDrops++;
-      this.add({ command: 'DEL', sender: most?.keys > drop.keys / 2 ? most.sender : null, ...drop });
-    }
-    if (this.drop === null) this.credits.clear();
+      this.add(facts);
+    } else if (drop.keys >= SHARP.keysMin) this.log(this.deletionOf(facts));
   }
 
   private credit(sender: Sender, keys: number): void {
@@ -137,26 +140,19 @@ export class DeletionWatch {
     else if (this.credits.size < SENDERS_MAX) this.credits.set(key, { sender, keys });
   }
 
-  private add({ atMs, command, keys, pattern, sender }: Facts): void {
-    const { clock, persistence } = this.node;
-    const endMs = clock.wallMs();
-    const isUndoable = persistence.history.isKept;
-    const deletion = {
-      number: 0,
-      command,
-      ...(pattern && { pattern }),
-      sender,
-      keys,
-      times: 1,
-      atMs,
-      endMs,
-      isUndoable,
-    };
-    this.followPeriod(endMs);
+  private deletionOf({ atMs, command, keys, pattern, sender }: Facts): Deletion {
+    const endMs = this.node.clock.wallMs();
+    const isUndoable = this.node.persistence.history.isKept;
+    return { number: 0, command, ...(pattern && { pattern }), sender, keys, times: 1, atMs, endMs, isUndoable };
+  }
+
+  private add(facts: Facts): void {
+    const deletion = this.deletionOf(facts);
+    this.followPeriod(deletion.endMs);
     const { listedAtOnce, sums } = this;
     const key = repetitionKey(deletion);
     const repetitions = listedAtOnce.filter((each) => each === key).length;
-    const listedMax = keys < SHARP.keysMin ? AT_ONCE_MAX.beforeSmall : AT_ONCE_MAX.beforeLarge;
+    const listedMax = facts.keys < SHARP.keysMin ? AT_ONCE_MAX.beforeSmall : AT_ONCE_MAX.beforeLarge;
     if (repetitions < AT_ONCE_MAX.ofSender && listedAtOnce.length < listedMax) {
       listedAtOnce.push(key);
       return this.list(deletion);
@@ -175,10 +171,14 @@ export class DeletionWatch {
     this.sums.clear();
   }
 
+  private log(deletion: Deletion): void {
+    const text = deletionText(deletion, this.node.controlPlane === null ? this.address : undefined);
+    this.node.world.log('notice', `${eventSentence(text)} (${printable(senderText(deletion.sender))})`);
+  }
+
   private list(deletion: Deletion): void {
-    const { clock, controlPlane, world } = this.node;
-    const text = deletionText(deletion, controlPlane === null ? this.address : undefined);
-    world.log('notice', `${eventSentence(text)} (${printable(senderText(deletion.sender))})`);
+    const { clock, controlPlane } = this.node;
+    this.log(deletion);
     if (controlPlane === null) return;
     // With the time as their number, the deletions of a restarted node come after those of its former process.
     this.lastNumber = Math.max(this.lastNumber + 1, Math.floor(clock.wallMs()));

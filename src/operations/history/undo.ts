@@ -55,8 +55,9 @@ export async function prepareUndo(
       ({ database, key }) =>
         quote(key.subarray(0, KEY_BYTES_SHOWN)) + (database === 0 ? '' : ` in database ${database}`),
     );
-    const hint = kind === 'go' && !flushes ? '; keys that were created later stay without --flush' : '';
-    return `${count.toLocaleString('en-US')} keys ${TITLES[kind]}${names.length > 0 ? `, such as ${names.join(', ')}` : hint}`;
+    const line = `${count.toLocaleString('en-US')} keys ${TITLES[kind]}${names.length > 0 ? `, such as ${names.join(', ')}` : ''}`;
+    if (kind === 'change' && count > 0) return `${line}; they lose their later writes, unless --match leaves them out`;
+    return kind === 'go' && !flushes ? `${line}; keys that were created later stay without --flush` : line;
   });
   const load = async (): Promise<number> => {
     if (flushes) await preview.flush(pattern);
