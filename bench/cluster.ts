@@ -69,6 +69,7 @@ export async function benchCluster(options: Options): Promise<Report> {
     title: 'A whole cluster, and a Valkey Cluster',
     method: [
       'Both have two masters with one replica each. Ours also has three config servers and a proxy. The figures are sums over all processes.',
+      'Both have their defaults for replication: our writes wait for the replica, and those of Valkey do not.',
       `The idle cluster is that of \`npx slotcache\`, which also has a spare server. It is measured for ${idleSeconds} s, ${settleSeconds} s after its start.`,
       `Under load, ${CLIENTS} clients of redis-benchmark use ${figure(KEY_COUNT)} keys with values of ${VALUE_BYTES} bytes. Ours go through the proxy. Valkey's use \`--cluster\`, which sends a whole pipeline to one master.`,
       'The rows with one master count only its two data nodes. In those with cluster clients, ours has `cluster-clients yes` and gets `--cluster` too, and its proxy is idle.',

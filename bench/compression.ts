@@ -28,6 +28,7 @@ type Command = readonly CommandArgument[];
 type Row = readonly [name: string, result: number | null, target?: Target];
 
 const ON = withSettings(CACHE_SERVER, '--value-compression', 'yes');
+const OFF = withSettings(CACHE_SERVER, '--value-compression', 'no');
 const DATABASES = 12;
 const MEMORY_TARGET = { must: 0.5, aim: 0.33 };
 const random = new Random(1);
@@ -50,6 +51,7 @@ export async function benchCompression(options: Options): Promise<Report> {
     name: 'compression',
     title: 'cache-server with value-compression',
     method: [
+      'The server has `value-compression yes`, and "off" is `no`. With the default, `auto`, it compresses only when the data near `maxmemory`.',
       `${figure(values.length)} JSON documents of 100 bytes to 4 KiB, ${figure(sum(values, ({ length }) => length) / MIB)} MiB together: events of the U.S. Geological Survey (public domain) and MDN's browser-compat-data (CC0). Each of ${DATABASES} databases has them once, and has dictionaries of its own. A hash has a field for each leaf, cut to 64 bytes.`,
       'For memory, as many databases are then filled again: these are the further values. Misses are measured as in the table of misses, with room for 5 % and 20 % of the plain data, on as much of each trace as has a document for each key.',
       `CPU is that of all threads, with ${CLIENTS} clients, in short rounds that alternate between two servers. Skewed keys follow Zipf's law with the exponent 1.`,
@@ -225,7 +227,7 @@ async function measureCpu(values: readonly Buffer[], rounds: number): Promise<Ro
     const key = `k${Math.floor(values.length ** random.fraction()) - 1}`;
     return random.fraction() < 0.9 ? ['GET', key] : ['SET', key, all[any()]];
   };
-  const programs = [ON, CACHE_SERVER].map((each) =>
+  const programs = [ON, OFF].map((each) =>
     withSettings(each, '--dir', makeFolder(), '--enable-debug-command', 'yes'),
   );
   const rows = await withAll(programs, async (servers): Promise<Row[]> => {
@@ -244,7 +246,7 @@ async function measureCpu(values: readonly Buffer[], rounds: number): Promise<Ro
       ],
     ];
   });
-  return withAll([ON, CACHE_SERVER], async (servers) => {
+  return withAll([ON, OFF], async (servers) => {
     for (const server of servers) await fill(server, setAll(noise));
     return [
       ...rows,

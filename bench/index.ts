@@ -72,7 +72,7 @@ const USAGE = `npm run bench -- [question] [options]
 Questions
   basket       CPU in the workloads of applications: cache-server, Redis and Valkey; proxy and server together
   cluster      CPU and memory of all processes of a cluster, idle and under load, beside a Valkey Cluster
-  production   three times slotcache node at fixed rates: CPU and latency, beside Valkey with Sentinel and HAProxy
+  production   three times slotcache node at fixed rates: CPU and latency, beside Valkey with Sentinel, with and without WAIT
   quorum       three times slotcache node: CPU and latency of writes that wait for a replica, beside Valkey with WAIT
   tails        p99.9 in the first seconds, after a promotion, and while a server grows or evicts, beside Valkey
   saving       p99.9 during the first save of ten million keys, beside the time before it and Valkey

@@ -104,7 +104,7 @@ export async function benchMisses(options: Options): Promise<Report> {
     title: 'cache-server, Redis and Valkey: misses with equal memory',
     method: [
       `Up to ${figure(ACCESSES_MAX / divisor)} accesses of each trace, from an empty server on: MGET of ${BATCH} keys, then SET of the missing ones. A row names the share of the data that fits, and the size of the values.`,
-      'All servers have the same `maxmemory` for data. Redis and Valkey also get what they use when empty, which only they count against it.',
+      'All servers have the same `maxmemory` for data. Redis and Valkey also get what they use when empty, which only they count against it. Compression is off, so that only the policies are compared.',
       `A replay takes at least ${figure(REPLAY_MS / divisor / 1000)} s. LRU counts seconds and LFU minutes, so both may do better at the pace of a real application.`,
       'Estimates are compared with servers that have that memory. A dash means that the server has given none.',
       'The traces web07 and orm-busy are by Jens Wilke, headissue GmbH (CC BY 4.0), by way of ben-manes/caffeine, and shortened. The policy was tuned on these traces. Without SLOTCACHE_TEST_DATA only the generated one runs.',

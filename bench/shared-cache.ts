@@ -74,7 +74,7 @@ export async function benchShared(options: Options): Promise<Report> {
     title: 'openCache, lru-cache, and Keyv with Redis',
     method: [
       `The accesses of a trace (up to 300,000) go to the workers in turn, from an empty cache on. Each worker has 8 at a time. Values are JSON documents of ${figure(sum(values.map(({ length }) => length)) / values.length)} bytes on average, and the loader only parses one. The first two cases are medians of ${rounds} runs.`,
-      `All have the same memory for data. lru-cache counts only the length of the JSON. openCache gives ${100 * NEAR_SHARE} % to the copies in the workers. Redis has LRU. CPU and resident memory are those of workers and server together, with 21 MB of documents in each worker.`,
+      `All have the same memory for data. lru-cache counts only the length of the JSON. openCache gives ${100 * NEAR_SHARE} % to the copies in the workers, and by default its server compresses values before it evicts. Redis has LRU. CPU and resident memory are those of workers and server together, with 21 MB of documents in each worker.`,
       'The ratios for traces are geometric means of the first two cases. A hot read is `await cache.fetch()` of one of 1,000 keys; openCache returns a copy, unless it has `frozen`. For slow loaders, four processes fetch one key every 20 ms.',
       'The traces are by Jens Wilke, headissue GmbH (CC BY 4.0). The documents are from the U.S. Geological Survey and MDN.',
       ...(await circumstances([CACHE_SERVER, newestPeers()[0]], options)),

@@ -56,7 +56,7 @@ export async function benchBasket(options: Options): Promise<Report> {
     title: 'cache-server, Redis and Valkey: the work of applications',
     method: [
       `${CLIENTS} clients of redis-benchmark; P is the pipeline. A row of several commands is one operation, and is sent by Node without slices, as are SCAN, from random cursors, and the jobs of BullMQ. An error or an unintended miss ends the run.`,
-      `Eviction: new keys of 100 B into a full server with \`maxmemory ${FULL_MEMORY}\`. The peers use allkeys-lru in place of a policy that they lack.`,
+      `Eviction: new keys of 100 B into a full server with \`maxmemory ${FULL_MEMORY}\`. The peers use allkeys-lru in place of a policy that they lack. Compression is off there, because the equal values would shrink to nothing.`,
       costMethod(schedule),
       ...(await circumstances(programs, options)),
     ],
@@ -76,8 +76,8 @@ async function measure(
     const group = workloads.filter((workload) => workload.policies === policies);
     const configured = programs.map((program) => {
       if (policies === undefined) return program;
-      const policy = program === CACHE_SERVER ? policies.ours : policies.peers;
-      return withSettings(program, '--maxmemory', FULL_MEMORY, '--maxmemory-policy', policy);
+      const policy = program === CACHE_SERVER ? [policies.ours, '--value-compression', 'no'] : [policies.peers];
+      return withSettings(program, '--maxmemory', FULL_MEMORY, '--maxmemory-policy', ...policy);
     });
     const costs = await measureWorkloads(configured, group, schedule);
     results.push(...group.map((workload, i) => ({ ...workload, ...figuresOf(costs[i]) })));

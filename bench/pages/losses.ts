@@ -42,13 +42,25 @@ const LOSSES: readonly Loss[] = [
     'A whole cluster under load',
     'cluster',
     ratio(/pipeline(?!.*direct)/),
-    'Each command passes through the proxy too.',
+    'Each command passes through the proxy too, and each write waits for a replica.',
+  ],
+  [
+    'Writes at full speed without a proxy',
+    'cluster',
+    ratio(/^SET, pipeline.*direct/),
+    'Each write waits for a replica, and those of Valkey do not. The append-only file can cost more too.',
   ],
   [
     'Three machines at usual rates',
     'production',
-    ratio(/requests.s: %/),
-    'Each write wakes two replicas, and the config servers work even when nothing changes.',
+    ratio(/requests.s: %/, 'CPU without WAIT'),
+    'Each write waits for a replica, and the config servers work even when nothing changes.',
+  ],
+  [
+    'A write at usual rates',
+    'production',
+    ratio(/: median/, 'latency without WAIT'),
+    'The reply waits until a replica has the write.',
   ],
   [
     'An idle cluster',
@@ -60,7 +72,7 @@ const LOSSES: readonly Loss[] = [
   [
     'A proxy instead of a direct connection, median latency',
     'production',
-    times(/median latency/, /^through a proxy/, /^Valkey/, 2),
+    times(/median latency/, /^through a proxy/, /^Valkey$/, 2),
     'Each command passes through a second process.',
   ],
   [
@@ -141,7 +153,7 @@ const LOSSES: readonly Loss[] = [
     'Four workers that share a cache',
     'shared',
     ratio(/^CPU ÷ Keyv/, 'CPU of Keyv with Redis'),
-    'A miss runs a script, which keeps loads and writes in order. V8 also compiles the code of the new server.',
+    'A miss runs a script, which keeps loads and writes in order. The new server also compresses values, and V8 compiles its code.',
   ],
   [
     'A hot read of a document from the shared cache',

@@ -86,6 +86,11 @@ export class Measurements {
     return figures;
   }
 
+  /** The titles of the matching columns in the first table of a bench. */
+  columns(name: string, column: RegExp): string[] {
+    return this.section(name).tables[0].columns.filter((title) => column.test(title));
+  }
+
   /** The major and minor version of a program that a bench has measured. */
   version(name: string, program: string): string {
     return versionIn(name, this.section(name).text, program);

@@ -11,10 +11,15 @@ const README_BENCHES = ['memory', 'failover', 'snapshot', 'basket', 'production'
 function cellsOf(measured: Measurements) {
   const of = measured.figures.bind(measured);
   const waits = (column: RegExp): string => spanOf(of('snapshot', /: during, ms/, column), 0, ' ms');
+  const loaded = (column: RegExp): string => spanOf(of('production', /^4,000 requests.s: %/, column), 0, ' % of a core');
+  const otherWays = measured
+    .columns('production', /^Valkey ./)
+    .map((title) => `; ${loaded(new RegExp(`^${title}$`))} (${title.replace('Valkey', 'the same')})`);
   return {
     bytes: (column: RegExp) => figure(Math.min(...of('memory', /^RSS per key, 10 M/, column)), 0, ' bytes'),
     failover: (row: RegExp) => spanOf(of('failover', row, /^median$/), 0, ' ms'),
-    loaded: (column: RegExp) => spanOf(of('production', /^4,000 requests.s: %/, column), 0, ' % of a core'),
+    loaded,
+    loadedPeer: `${loaded(/^Valkey$/)} (Valkey with Sentinel)${otherWays.join('')}`,
     saving: [
       waits(/^cache-server/),
       `${waits(/^redis-server/)} (Redis ${measured.version('snapshot', 'redis-server')})`,
@@ -24,7 +29,7 @@ function cellsOf(measured: Measurements) {
 
 export function headlines(measured: Measurements): string {
   const of = measured.figures.bind(measured);
-  const { bytes, failover, loaded, saving } = cellsOf(measured);
+  const { bytes, failover, loaded, loadedPeer, saving } = cellsOf(measured);
   const times = (name: string, row: RegExp, column: RegExp): string => spanOf(of(name, row, column), 2, ' ×');
   const idle = (column: RegExp): string =>
     `${spanOf(of('production', /^idle: %/, column), 1, ' % of a core')}; ${spanOf(of('production', /PSS/, column), 0, ' MB')}`;
@@ -41,11 +46,11 @@ export function headlines(measured: Measurements): string {
     [
       'CPU of three machines at 4,000 requests a second, without a proxy',
       loaded(/^slotcache$/),
-      `${loaded(/^Valkey/)} (Valkey with Sentinel)`,
+      loadedPeer,
     ],
     ['the same through a proxy', loaded(/proxy$/), `${loaded(/HAProxy/)} (with HAProxy)`],
-    ['their latency without a proxy: median; p99.9', latency(/^slotcache$/), latency(/^Valkey/)],
-    ['the same machines when idle', idle(/^slotcache$/), idle(/^Valkey/)],
+    ['their latency without a proxy: median; p99.9', latency(/^slotcache$/), latency(/^Valkey$/)],
+    ['the same machines when idle', idle(/^slotcache$/), idle(/^Valkey$/)],
     [
       'CPU of a cluster per SET or GET at full speed, through the proxy',
       times('cluster', /pipeline(?!.*direct)/, /^ratio$/),
@@ -89,7 +94,7 @@ ${origin(measured)}`;
 
 /** The few figures of README, each with its unit. */
 export function highlights(measured: Measurements): string {
-  const { bytes, failover, loaded, saving } = cellsOf(measured);
+  const { bytes, failover, loaded, loadedPeer, saving } = cellsOf(measured);
   const rows = [
     ['Memory for a small key', bytes(/^cache-server/), `${bytes(/^(Redis|Valkey)/)} (the better of Redis and Valkey)`],
     [
@@ -106,7 +111,7 @@ export function highlights(measured: Measurements): string {
     [
       'CPU of three machines at 4,000 requests a second',
       loaded(/^slotcache$/),
-      `${loaded(/^Valkey/)} (Valkey with Sentinel)`,
+      loadedPeer,
     ],
   ];
   return `${renderTable({ columns: ['Less is better', 'slotcache', 'Compared with'], rows }, 'left')}

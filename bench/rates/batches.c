@@ -27,7 +27,7 @@ static void sendBatch(Link *link) {
     end = addRequest(end, isWrite, keys, valueBytes);
     writes |= isWrite;
   }
-  if (waits && writes) end = stpcpy(end, "*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n");
+  if (waits && writes) end = addWait(end);
   link->repliesDue = pipeline + (waits && writes);
   link->sentMs = nowMs();
   sendBytes(&link->client, batch, end);

@@ -51,6 +51,9 @@ static char *addRequest(char *end, int isWrite, long keys, long valueBytes) {
   return stpcpy(end + valueBytes, "\r\n");
 }
 
+/* Writes a WAIT for one replica at `end`, and returns the position after it. */
+static char *addWait(char *end) { return stpcpy(end, "*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n"); }
+
 static void sendBytes(Client *client, const char *start, const char *end) {
   if (write(client->fd, start, end - start) != end - start) fail("cannot send");
 }

@@ -16,6 +16,8 @@ export interface Traffic {
   readonly keys: number;
   readonly valueBytes: number;
   readonly writePercent: number;
+  /** Whether each write is followed by `WAIT 1 0`. */
+  readonly waits?: boolean | undefined;
 }
 
 /** All times are in ms. */
@@ -24,6 +26,8 @@ export interface Latencies {
   readonly p99: number;
   readonly p999: number;
   readonly longest: number;
+  /** The median of the writes alone. */
+  readonly writeP50: number;
   /** Whether the load itself was paused, so that these figures say little about the server. */
   readonly wasPaused: boolean;
 }
@@ -50,7 +54,8 @@ export function targetOf(to: URL | number): { address: string[]; login: string[]
 export async function send(to: URL | number, traffic: Traffic, during?: () => Promise<unknown>): Promise<Latencies> {
   const program = await loadProgram();
   const { address, login } = targetOf(to);
-  const numbers = [traffic.perSecond, traffic.seconds, traffic.keys, traffic.valueBytes, traffic.writePercent];
+  const { keys, perSecond, seconds, valueBytes, waits = false, writePercent } = traffic;
+  const numbers = [perSecond, seconds, keys, valueBytes, writePercent, Number(waits)];
   const load = new Child([program, ...address, ...numbers.map(String), ...login]);
   if (during !== undefined) {
     await load.says(/begun/);

@@ -1,6 +1,8 @@
 /**
  * What does the setup of the guide to production cost at the rates that most clusters see? There nearly each request wakes each
  * process on its way, which a benchmark at full speed hides.
+ *
+ * Our writes wait for a replica, and those of Valkey do so only with WAIT. So Valkey is measured in both ways.
  */
 import { mkdtempSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -25,6 +27,13 @@ const LATENCY: Target = { must: 1.3, aim: 1 };
 const IDLE_CPU: Target = { must: 4.5, aim: 2 };
 /** This is the longest period of any routine work. */
 const IDLE_ROUND_MS = 5000;
+/** The sides, and then the first one divided by Valkey and by Valkey with WAIT. */
+const COLUMNS = ['slotcache', 'through a proxy', 'Valkey', 'Valkey with WAIT', 'behind HAProxy', 'ratio', 'ratio with WAIT'];
+const LATENCIES = [
+  ['p50', 'median latency'],
+  ['writeP50', 'median of the writes'],
+  ['p999', 'p99.9'],
+] as const;
 const KINDS = {
   proxies: 'cache-proxy',
   'data nodes': 'cache-server',
@@ -35,6 +44,8 @@ const KINDS = {
 /** One way for clients into a cluster. */
 interface Side {
   readonly entry: URL | number;
+  /** Whether its clients send WAIT after each write. */
+  readonly waits?: boolean;
   /** The processes of the cluster, by kind. */
   readonly pids: readonly (readonly number[])[];
 }
@@ -76,7 +87,7 @@ export async function benchProduction(options: Options): Promise<Report> {
     for (const [perSecond, target] of RATES) {
       const turns = [direct, ...proxies, ...peer.sides].map((side) => async (): Promise<Sample> => {
         const read = startMeter(side);
-        return { ...(await send(side.entry, { ...MIX, perSecond, seconds })), percents: read() };
+        return { ...(await send(side.entry, { ...MIX, perSecond, seconds, waits: side.waits })), percents: read() };
       });
       const title = `${figure(perSecond)} requests/s`;
       const byCluster = (samples: Sample[]): Sample[] => [
@@ -95,15 +106,7 @@ export async function benchProduction(options: Options): Promise<Report> {
       }
       const results = await rounds.run(target === null ? Math.ceil(count / 2) : count, turns);
       if (results.some((side) => side.length === 0)) {
-        rows.push([
-          `${title}: the load was paused in all rounds`,
-          NONE,
-          NONE,
-          NONE,
-          NONE,
-          NONE,
-          ...judge(null, target),
-        ]);
+        rows.push([`${title}: the load was paused in all rounds`, ...COLUMNS.map(() => NONE), ...judge(null, target)]);
         continue;
       }
       const samples = byCluster(results.map((side) => combine(side, median)));
@@ -112,22 +115,10 @@ export async function benchProduction(options: Options): Promise<Report> {
         samples.map(({ percents }) => percents),
         target,
       );
-      rows.push(
-        rowOf(
-          `${title}: median latency, ms`,
-          samples.map(({ p50 }) => p50),
-          2,
-          target && LATENCY,
-        ),
-      );
-      rows.push(
-        rowOf(
-          `${title}: p99.9, ms`,
-          samples.map(({ p999 }) => p999),
-          2,
-          null,
-        ),
-      );
+      for (const [field, label] of LATENCIES) {
+        const times = samples.map((sample) => sample[field]);
+        rows.push(rowOf(`${title}: ${label}, ms`, times, 2, field === 'p50' ? target && LATENCY : null));
+      }
     }
     await sleep(2 * IDLE_ROUND_MS);
     addCpu('idle', await idlePercents(clusters, count), IDLE_CPU);
@@ -136,13 +127,14 @@ export async function benchProduction(options: Options): Promise<Report> {
     name: 'production',
     title: 'Three machines at fixed rates, and Valkey with Sentinel',
     method: [
-      'Ours is three times `slotcache node` with its defaults. The peer is a Valkey with two replicas, append-only files and three Sentinels. Both use TLS between their processes, and not for clients. All processes count, and share these cores.',
+      'Ours is three times `slotcache node` with its defaults, so each write waits for a replica. The peer is a Valkey with two replicas, append-only files and three Sentinels. Both use TLS between their processes, and not for clients. All processes count, and share these cores.',
       `Our clients go where the direct master name leads, or through each of the proxies in turn. Those of Valkey go to its master, directly or through one HAProxy. ${MIX.writePercent} % of the requests write ${MIX.valueBytes} bytes, and the others read.`,
+      'Valkey acknowledges a write before a replica has it. Only in the column with WAIT do its clients send `WAIT 1 0` together with each write, directly to the master, and wait for both replies.',
       `${LOAD_METHOD} ${rounds.summary}`,
-      `The idle clusters are measured ${settleSeconds} s after the start, while V8 still compiles, and again after all rounds. Each way in gets ${seconds} s of a round. A figure is the median of up to ${count} rounds after the first, and the ratio compares the direct name with Valkey without HAProxy.`,
+      `The idle clusters are measured ${settleSeconds} s after the start, while V8 still compiles, and again after all rounds. Each way in gets ${seconds} s of a round. A figure is the median of up to ${count} rounds after the first, and the ratios compare the direct name with Valkey without HAProxy.`,
       ...(await circumstances([CACHE_SERVER, valkey, haproxy(0, '')], options)),
     ],
-    columns: ['case', 'slotcache', 'through a proxy', 'Valkey', 'behind HAProxy', 'ratio', 'must', 'aim', ''],
+    columns: ['case', ...COLUMNS, 'must', 'aim', ''],
     rows,
     details: [{ columns: ['slotcache, % of a core', ...Object.keys(KINDS)], rows: parts }],
   };
@@ -190,12 +182,14 @@ function mean(values: readonly number[]): number {
 function combine(samples: readonly Sample[], middle: typeof mean): Sample {
   const of = (field: (sample: Sample) => number): number => middle(samples.map(field));
   const percents = samples[0].percents.map((_, kind) => of((each) => each.percents[kind]));
-  return { ...samples[0], p50: of(({ p50 }) => p50), p999: of(({ p999 }) => p999), percents };
+  const latencies = Object.fromEntries(LATENCIES.map(([field]) => [field, of((each) => each[field])]));
+  return { ...samples[0], ...latencies, percents };
 }
 
 function rowOf(title: string, sides: readonly number[], digits: number, target: Target | null): string[] {
-  const ratio = sides[0] / sides[2];
-  return [title, ...sides.map((side) => figure(side, digits)), figure(ratio, 2), ...judge(ratio, target)];
+  const [ours, , valkey, waiting] = sides;
+  const ratios = [ours / valkey, ours / waiting].map((ratio) => figure(ratio, 2));
+  return [title, ...sides.map((side) => figure(side, digits)), ...ratios, ...judge(ours / valkey, target)];
 }
 
 /** The processes are the master, two replicas and three Sentinels. `masterPort` is the master's port for TLS. */
@@ -231,6 +225,7 @@ async function startSentinelSetup(valkey: Program): Promise<{ processes: ServerP
   const pids = processes.map(({ pid }) => pid);
   const sides = [
     { entry: processes[0].port, pids: [pids] },
+    { entry: processes[0].port, pids: [pids], waits: true },
     { entry: balancer.port, pids: [pids, [balancer.pid]] },
   ];
   return { processes: [...processes, balancer], sides };
