@@ -15,6 +15,7 @@ import type { Transport } from '../../src/net';
 import { failUsage, readArguments } from '../program-arguments';
 import { drillAdmin, RECOVERIES } from './admin';
 import { drillAvailability, SCENARIOS } from './availability/availability';
+import { drillMachinesUpgrade, MACHINE_UPGRADES } from './availability/machines-upgrade';
 import { drillUpgrade, ORDER_NAMES } from './availability/upgrade';
 import { CONTROL_VARIANTS, drillControl } from './control/control';
 import { monitorLinks, LINK_MONITOR } from './control/link-monitors';
@@ -59,7 +60,8 @@ Drills (default: all), each with its policies
   moves     faults at each step of a move of slots (root on Linux): ${MOVE_VARIANTS.join(', ')}
   soak      clients come and go, a minute for each round (Linux): native, node
   transport the contract of the transports: native, node
-  upgrade   a cluster of the version in --from is upgraded under traffic (Linux): ${ORDER_NAMES.join(', ')}
+  upgrade   a cluster of the version in --from is upgraded under traffic (Linux)
+            separate daemons: ${ORDER_NAMES.join(', ')}; slotcache node: ${Object.keys(MACHINE_UPGRADES).join(', ')}
   admin     cache-admin loses its directory, and is recovered (Linux): ${Object.keys(RECOVERIES).join(', ')}
   availability  faults of a cluster with default settings, under writers and blocked consumers (Linux):
 ${scenarioLines(SCENARIOS)}
@@ -182,11 +184,12 @@ const DRILLS: Readonly<Record<string, Drill>> = {
   },
   upgrade: {
     rounds: 3,
-    variants: ORDER_NAMES,
-    run: async (_target, order, rounds, seed) =>
-      values.from === undefined
-        ? skipped('it needs --from')
-        : drillUpgrade(resolve(values.from, 'dist/bin'), programs, order, { rounds, seed }),
+    variants: [...ORDER_NAMES, ...Object.keys(MACHINE_UPGRADES)],
+    async run(_target, variant, rounds, seed) {
+      if (values.from === undefined) return skipped('it needs --from');
+      if (variant in MACHINE_UPGRADES) return drillMachinesUpgrade(resolve(values.from), resolve(programs, '../..'), variant);
+      return drillUpgrade(resolve(values.from, 'dist/bin'), programs, variant, { rounds, seed });
+    },
   },
   admin: {
     rounds: 5,

@@ -18,11 +18,12 @@ export async function withMachines<Result>(
   work: (machines: Machine[]) => Promise<Result>,
   flags: readonly string[] = [],
   places: readonly Pick<Zone, 'enter' | 'host'>[] = HOSTS.map((host) => ({ host, enter: [] })),
+  programsOf?: (host: string) => string,
 ): Promise<Result> {
   const directory = mkdtempSync(join(parent, 'machines-'));
   writeFileSync(join(directory, 'secret'), randomUUID(), { mode: 0o600 });
   const peers = places.map(({ host }) => host).join();
-  const machines = places.map(({ enter, host }) => new Machine(directory, host, ['--peers', peers, ...flags], enter));
+  const machines = places.map(({ enter, host }) => new Machine(directory, host, ['--peers', peers, ...flags], enter, programsOf?.(host)));
   const crashAll = (): void => machines.forEach((machine) => machine.crash());
   process.prependOnceListener('exit', crashAll);
   try {
@@ -44,6 +45,8 @@ export class Machine {
     public host: string,
     public flags: readonly string[],
     private readonly enter: readonly string[],
+    /** The directory with slotcache.js and the others. */
+    private readonly programs = resolve('dist/bin'),
   ) {
     this.dir = join(parent, host);
   }
@@ -54,7 +57,7 @@ export class Machine {
     this.child = new Child([
       ...this.enter,
       process.execPath,
-      resolve('dist/bin/slotcache.js'),
+      join(this.programs, 'slotcache.js'),
       'node',
       ...flags,
       ...secret,
@@ -102,17 +105,21 @@ export class Machine {
     return new Child([
       ...this.enter,
       process.execPath,
-      resolve('dist/bin/cachectl.js'),
+      join(this.programs, 'cachectl.js'),
       '--node-dir',
       this.dir,
       ...words,
     ]);
   }
 
-  async cachectl(...words: string[]): Promise<string> {
-    const run = this.startCachectl(...words);
-    if ((await run.ended).code !== 0) throw new Error(`cachectl ${words.join(' ')}: ${run.log}`);
-    return run.stdout;
+  cachectl(...words: string[]): Promise<string> {
+    return outputOf(this.startCachectl(...words), `cachectl ${words.join(' ')}`);
+  }
+
+  /** Runs the command line by the name that the guides use. In 0.5.0, `cachectl` has other verbs for backups. */
+  slotcache(...words: string[]): Promise<string> {
+    const program = [...this.enter, process.execPath, join(this.programs, 'slotcache.js')];
+    return outputOf(new Child([...program, ...words, '--node-dir', this.dir]), `slotcache ${words.join(' ')}`);
   }
 
   async untilHealthy(): Promise<void> {
@@ -127,4 +134,9 @@ export class Machine {
     const { hostname, password, port, username } = await this.url();
     return logIn(realTimers, { host: hostname, port: Number(port), username, password: decodeURIComponent(password) });
   }
+}
+
+async function outputOf(run: Child, command: string): Promise<string> {
+  if ((await run.ended).code !== 0) throw new Error(`${command}: ${run.log}`);
+  return run.stdout;
 }

@@ -102,9 +102,9 @@ export class Kubernetes {
     return unplugPod(this.namespace, name);
   }
 
-  /** Sends SIGKILL, which needs no API server. The kubelet then starts the container again in the same pod. */
-  kill({ name }: Pod): void {
-    if (killContainers(this.namespace, name) === 0) throw new Error(`no container of ${name} is running`);
+  /** Sends a signal, which needs no API server. After SIGKILL, the kubelet starts the container again in the same pod. */
+  kill({ name }: Pick<Pod, 'name'>, signal: NodeJS.Signals = 'SIGKILL'): void {
+    if (killContainers(this.namespace, name, signal) === 0) throw new Error(`no container of ${name} is running`);
   }
 
   async withoutApiServer<Value>(during: () => Promise<Value>): Promise<Value> {

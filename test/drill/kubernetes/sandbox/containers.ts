@@ -4,9 +4,9 @@ import { outputOf } from './programs';
 
 const TASKS = '/run/containerd/io.containerd.runtime.v2.task/k8s.io';
 
-/** Kills the containers of one pod, or with null of all pods of the namespace. Returns their number. */
-export function killContainers(namespace: string, pod: string | null): number {
-  return processesOf(namespace, pod).filter((pid) => signal(pid, 'SIGKILL')).length;
+/** Signals the containers of one pod, or with null of all pods of the namespace. Returns their number. */
+export function killContainers(namespace: string, pod: string | null, name: NodeJS.Signals = 'SIGKILL'): number {
+  return processesOf(namespace, pod).filter((pid) => signal(pid, name)).length;
 }
 
 /** Takes the pod's network interface down, so that its address neither answers nor refuses. */

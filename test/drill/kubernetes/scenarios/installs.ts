@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { existsSync } from 'node:fs';
 import { skipped } from '../../../harness/report';
 import { insist } from '../../../harness/until';
+import { expectUpgraded, prepareUpgrade, USUAL_CHOICES, type Installation } from '../../upgraded';
 import type { Scenario } from '../kubernetes';
 import { LAST_CHART } from '../sandbox/layout';
 import { outputOf } from '../sandbox/programs';
@@ -10,7 +11,7 @@ import { checkAlerts } from './alerts';
 import { PATIENCE_MS, Release } from './release';
 import { changeImage } from './restarts';
 import { expectShape, reshape } from './scaling';
-import { secondsSince, underWrites } from './writer';
+import { secondsSince, underWrites } from '../../writer';
 
 const FIRST_WRITE_SECONDS_MAX = 60;
 
@@ -78,9 +79,17 @@ export const fromLastRelease: Scenario = async (kubernetes) => {
   if (!existsSync(LAST_CHART)) return skipped('SLOTCACHE_LAST_RELEASE must name a checkout of the last release');
   const release = new Release(kubernetes);
   const { lastTag, repository } = kubernetes.image;
-  await new Release(kubernetes, release.name, LAST_CHART).install({ image: { repository, tag: lastTag } });
+  const values = { settings: { 'hash-max-listpack-entries': '64' }, clusterSettings: { 'moves-at-once': 2 } };
+  await new Release(kubernetes, release.name, LAST_CHART).install({ ...values, image: { repository, tag: lastTag } });
+  const installation: Installation = {
+    client: () => release.client(),
+    slotcache: (...words) => kubernetes.kubectl(['exec', `deploy/${release.fullname}-proxy`, '--', 'slotcache', ...words]),
+    signal: (name, signal) => kubernetes.kill({ name }, signal),
+  };
+  await prepareUpgrade(installation, USUAL_CHOICES, '/data/before.dump');
   return underWrites(release, async (writer) => {
     await writer.step('new chart and image, with --reuse-values', () => changeImage(release));
+    await expectUpgraded(installation, writer, { ...USUAL_CHOICES, ...values.settings, ...values.clusterSettings });
     await writer.step('2 groups to 3', () => reshape(release, 3, 1));
     await kubernetes.helm(['test', release.name]);
   });

@@ -4,7 +4,7 @@ import { realTimers, within } from '../../../../src/base';
 import { insist } from '../../../harness/until';
 import type { Pod, Scenario } from '../kubernetes';
 import { PATIENCE_MS, Release } from './release';
-import { type Allowed, underWrites } from './writer';
+import { type Allowed, underWrites } from '../../writer';
 
 /** A crash may take the last writes with it, because replicas and files get them a little later. */
 const LOSS_MS_MAX = 1000;

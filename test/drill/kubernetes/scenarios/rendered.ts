@@ -4,7 +4,7 @@ import { insist } from '../../../harness/until';
 import type { Scenario } from '../kubernetes';
 import { PATIENCE_MS, Release } from './release';
 import { expectShape } from './scaling';
-import { underWrites } from './writer';
+import { underWrites } from '../../writer';
 
 const PRUNED = ['apps/v1/StatefulSet', 'apps/v1/Deployment', 'core/v1/Service', 'policy/v1/PodDisruptionBudget'];
 

@@ -6,7 +6,7 @@ import { CLUSTER_SETTINGS } from '../../../../src/nodes/config/state/cluster-set
 import { insist } from '../../../harness/until';
 import type { Pod, Scenario } from '../kubernetes';
 import { PATIENCE_MS, Release } from './release';
-import { secondsSince, underWrites } from './writer';
+import { secondsSince, underWrites } from '../../writer';
 
 const PAUSE_MS_MAX = CLUSTER_SETTINGS['down-after-ms'].initial + 1000;
 /** Replication is asynchronous, so a master that crashes may take its last writes with it. */

@@ -6,7 +6,7 @@ import { insist } from '../../../harness/until';
 import type { Scenario } from '../kubernetes';
 import { PATIENCE_MS, Release } from './release';
 import { changeImage } from './restarts';
-import { underWrites } from './writer';
+import { underWrites } from '../../writer';
 
 export const lifecycle: Scenario = async (kubernetes) => {
   const release = new Release(kubernetes);

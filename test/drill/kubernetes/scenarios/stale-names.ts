@@ -4,7 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import { insist } from '../../../harness/until';
 import type { Pod, Scenario } from '../kubernetes';
 import { Release } from './release';
-import { underWrites } from './writer';
+import { underWrites } from '../../writer';
 
 /** The name stays wrong for this long after it was noticed, so that the config servers have time to do harm. */
 const STALE_MS = 5000;

@@ -14,7 +14,7 @@ import { outputOf } from '../sandbox/programs';
 import { checkConsole } from './console';
 import { PATIENCE_MS, Release } from './release';
 import { reshape } from './scaling';
-import { underWrites } from './writer';
+import { underWrites } from '../../writer';
 
 const IN_PROXY = 'deploy/cache-slotcache-proxy -- slotcache';
 

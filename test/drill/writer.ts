@@ -1,18 +1,19 @@
 /**
- * Writer: an application that writes new keys through the Service, on several connections of ioredis with its defaults.
+ * Writer: an application that writes new keys on several connections of ioredis, which reconnects and repeats by itself.
  *
  * A scenario is a series of steps. After each, the writer reads back every write that was ever acknowledged. A lost write
  * or a failed command is a failure, unless the step allows it.
  */
 import { setTimeout } from 'node:timers/promises';
 import type { Redis } from 'ioredis';
-import { groupBy } from '../../../../src/base';
-import { upTo } from '../../../harness/cluster';
-import { timeOf } from '../../../harness/ledger';
-import type { Report } from '../../../harness/report';
-import { insist } from '../../../harness/until';
-import { PATIENCE_MS, type Release } from './release';
+import { groupBy } from '../../src/base';
+import { upTo } from '../harness/cluster';
+import { timeOf } from '../harness/ledger';
+import type { Report } from '../harness/report';
+import { insist } from '../harness/until';
 
+/** Pods that restart can keep a group from taking writes for minutes. */
+const PATIENCE_MS = 240_000;
 const CONNECTIONS = 4;
 const PAUSE_MS = 10;
 const KEYS_PER_READ = 500;
@@ -117,9 +118,9 @@ export class Writer {
 }
 
 /** Plays steps under a writer. If one throws, the report still has the figures of those before it. */
-export async function underWrites(release: Release, play: (writer: Writer) => Promise<void>): Promise<Report> {
+export async function underWrites(cluster: { client(): Promise<Redis> }, play: (writer: Writer) => Promise<void>): Promise<Report> {
   const clients = [];
-  for (const _ of upTo(CONNECTIONS)) clients.push(await release.client());
+  for (const _ of upTo(CONNECTIONS)) clients.push(await cluster.client());
   const writer = new Writer(clients);
   await play(writer).catch((error: Error) => writer.failures.push(error.stack ?? error.message));
   writer.stop();
