@@ -27,8 +27,8 @@ const LATENCY: Target = { must: 1.3, aim: 1 };
 const IDLE_CPU: Target = { must: 4.5, aim: 2 };
 /** This is the longest period of any routine work. */
 const IDLE_ROUND_MS = 5000;
-/** The sides, and then the first one divided by Valkey and by Valkey with WAIT. */
-const COLUMNS = ['slotcache', 'through a proxy', 'Valkey', 'Valkey with WAIT', 'behind HAProxy', 'ratio', 'ratio with WAIT'];
+/** The sides, and then the first one divided by Valkey with WAIT and without it. The targets judge the last. */
+const COLUMNS = ['slotcache', 'through a proxy', 'Valkey', 'Valkey with WAIT', 'behind HAProxy', 'ratio with WAIT', 'ratio'];
 const LATENCIES = [
   ['p50', 'median latency'],
   ['writeP50', 'median of the writes'],
@@ -188,7 +188,7 @@ function combine(samples: readonly Sample[], middle: typeof mean): Sample {
 
 function rowOf(title: string, sides: readonly number[], digits: number, target: Target | null): string[] {
   const [ours, , valkey, waiting] = sides;
-  const ratios = [ours / valkey, ours / waiting].map((ratio) => figure(ratio, 2));
+  const ratios = [ours / waiting, ours / valkey].map((ratio) => figure(ratio, 2));
   return [title, ...sides.map((side) => figure(side, digits)), ...ratios, ...judge(ours / valkey, target)];
 }
 

@@ -99,6 +99,15 @@ test.each([
   expect(read(SUMMARY_PAGE).includes('[An idle cluster]')).toBe(isListed);
 });
 
+test('README and the summary tell the ways of Valkey apart', () => {
+  const { pages, read } = copyOfPages();
+  const { columns, rows, ...rest } = changed(reportOf('production'), /^4,000 requests.s: %/, 'Valkey', '11');
+  const wider = { columns: [...columns, 'Valkey with a pause'], rows: rows.map((cells) => [...cells, '22']) };
+  pages.write({ ...rest, ...wider }, 'first');
+  for (const path of [SUMMARY_PAGE, 'README.md'])
+    expect(read(path)).toMatch(/ 11 % of a core \(Valkey with Sentinel\);.* 22 % of a core \(the same with a pause\)/);
+});
+
 test('a run continues until the source changes', () => {
   const { root, pages } = copyOfPages();
   for (const folder of ['bin', 'console', 'native', 'src']) mkdirSync(join(root, folder));
