@@ -227,9 +227,7 @@ async function measureCpu(values: readonly Buffer[], rounds: number): Promise<Ro
     const key = `k${Math.floor(values.length ** random.fraction()) - 1}`;
     return random.fraction() < 0.9 ? ['GET', key] : ['SET', key, all[any()]];
   };
-  const programs = [ON, OFF].map((each) =>
-    withSettings(each, '--dir', makeFolder(), '--enable-debug-command', 'yes'),
-  );
+  const programs = [ON, OFF].map((each) => withSettings(each, '--dir', makeFolder(), '--enable-debug-command', 'yes'));
   const rows = await withAll(programs, async (servers): Promise<Row[]> => {
     for (const server of servers) await fill(server, setAll(values));
     return [

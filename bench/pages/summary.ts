@@ -11,7 +11,8 @@ const README_BENCHES = ['memory', 'failover', 'snapshot', 'basket', 'production'
 function cellsOf(measured: Measurements) {
   const of = measured.figures.bind(measured);
   const waits = (column: RegExp): string => spanOf(of('snapshot', /: during, ms/, column), 0, ' ms');
-  const loaded = (column: RegExp): string => spanOf(of('production', /^4,000 requests.s: %/, column), 0, ' % of a core');
+  const loaded = (column: RegExp): string =>
+    spanOf(of('production', /^4,000 requests.s: %/, column), 0, ' % of a core');
   const otherWays = measured
     .columns('production', /^Valkey ./)
     .map((title) => `; ${loaded(new RegExp(`^${title}$`))} (${title.replace('Valkey', 'the same')})`);
@@ -43,11 +44,7 @@ export function headlines(measured: Measurements): string {
       `geometric mean ${times('basket', /^geometric/, /best peer/)}; worst ${times('basket', /^worst/, /best peer/)}`,
       'Redis or Valkey',
     ],
-    [
-      'CPU of three machines at 4,000 requests a second, without a proxy',
-      loaded(/^slotcache$/),
-      loadedPeer,
-    ],
+    ['CPU of three machines at 4,000 requests a second, without a proxy', loaded(/^slotcache$/), loadedPeer],
     ['the same through a proxy', loaded(/proxy$/), `${loaded(/HAProxy/)} (with HAProxy)`],
     ['their latency without a proxy: median; p99.9', latency(/^slotcache$/), latency(/^Valkey$/)],
     ['the same machines when idle', idle(/^slotcache$/), idle(/^Valkey$/)],
@@ -108,11 +105,7 @@ export function highlights(measured: Measurements): string {
       spanOf(measured.figures('basket', /^geometric/, /best peer/), 2, ' times as much'),
       'the better of Redis and Valkey',
     ],
-    [
-      'CPU of three machines at 4,000 requests a second',
-      loaded(/^slotcache$/),
-      loadedPeer,
-    ],
+    ['CPU of three machines at 4,000 requests a second', loaded(/^slotcache$/), loadedPeer],
   ];
   return `${renderTable({ columns: ['Less is better', 'slotcache', 'Compared with'], rows }, 'left')}
 

@@ -28,7 +28,15 @@ const IDLE_CPU: Target = { must: 4.5, aim: 2 };
 /** This is the longest period of any routine work. */
 const IDLE_ROUND_MS = 5000;
 /** The sides, and then the first one divided by Valkey with WAIT and without it. The targets judge the last. */
-const COLUMNS = ['slotcache', 'through a proxy', 'Valkey', 'Valkey with WAIT', 'behind HAProxy', 'ratio with WAIT', 'ratio'];
+const COLUMNS = [
+  'slotcache',
+  'through a proxy',
+  'Valkey',
+  'Valkey with WAIT',
+  'behind HAProxy',
+  'ratio with WAIT',
+  'ratio',
+];
 const LATENCIES = [
   ['p50', 'median latency'],
   ['writeP50', 'median of the writes'],

@@ -187,7 +187,8 @@ const DRILLS: Readonly<Record<string, Drill>> = {
     variants: [...ORDER_NAMES, ...Object.keys(MACHINE_UPGRADES)],
     async run(_target, variant, rounds, seed) {
       if (values.from === undefined) return skipped('it needs --from');
-      if (variant in MACHINE_UPGRADES) return drillMachinesUpgrade(resolve(values.from), resolve(programs, '../..'), variant);
+      if (variant in MACHINE_UPGRADES)
+        return drillMachinesUpgrade(resolve(values.from), resolve(programs, '../..'), variant);
       return drillUpgrade(resolve(values.from, 'dist/bin'), programs, variant, { rounds, seed });
     },
   },

@@ -42,12 +42,20 @@ type Words = readonly [string, ...(string | number)[]];
 /** For each type, the command that stores a key, and one whose reply shows all of it. */
 const TYPES: Readonly<Record<string, (key: string) => { write: Words; read: Words; reply: unknown }>> = {
   string: (key) => ({ write: ['SET', key, key.repeat(50)], read: ['GET', key], reply: key.repeat(50) }),
-  expiring: (key) => ({ write: ['SET', key, 1, 'EXAT', EXPIRY_SECOND], read: ['EXPIRETIME', key], reply: EXPIRY_SECOND }),
+  expiring: (key) => ({
+    write: ['SET', key, 1, 'EXAT', EXPIRY_SECOND],
+    read: ['EXPIRETIME', key],
+    reply: EXPIRY_SECOND,
+  }),
   hash: (key) => ({ write: ['HSET', key, 'name', key], read: ['HVALS', key], reply: [key] }),
   list: (key) => ({ write: ['RPUSH', key, 'a', key], read: ['LRANGE', key, 0, -1], reply: ['a', key] }),
   set: (key) => ({ write: ['SADD', key, key], read: ['SMEMBERS', key], reply: [key] }),
   ranking: (key) => ({ write: ['ZADD', key, 2, 'a', 1, key], read: ['ZRANGE', key, 0, -1], reply: [key, 'a'] }),
-  stream: (key) => ({ write: ['XADD', key, '1-1', 'a', key], read: ['XRANGE', key, '-', '+'], reply: [['1-1', ['a', key]]] }),
+  stream: (key) => ({
+    write: ['XADD', key, '1-1', 'a', key],
+    read: ['XRANGE', key, '-', '+'],
+    reply: [['1-1', ['a', key]]],
+  }),
 };
 const DATA = Object.entries(TYPES).flatMap(([type, of]) => upTo(KEYS_OF_A_TYPE).map((i) => of(`stored:${type}:${i}`)));
 
@@ -59,15 +67,21 @@ interface Member {
 
 /** Gives the cluster data and settings, and takes the first steps of the guide to upgrades. */
 export async function prepareUpgrade(installation: Installation, choices: Choices, backupFile: string): Promise<void> {
-  await withClient(installation, (client) => Promise.all(DATA.map(({ write: [name, ...words] }) => client.call(name, ...words))));
-  for (const [name, value] of Object.entries(choices)) await installation.slotcache('settings', 'set', name, String(value));
+  await withClient(installation, (client) =>
+    Promise.all(DATA.map(({ write: [name, ...words] }) => client.call(name, ...words))),
+  );
+  for (const [name, value] of Object.entries(choices))
+    await installation.slotcache('settings', 'set', name, String(value));
   await installation.slotcache('backups', 'create', backupFile);
   await untilHealthy(installation);
 }
 
 /** The writer goes on meanwhile, and may lose nothing here either. */
 export async function expectUpgraded(installation: Installation, writer: Writer, choices: Choices): Promise<void> {
-  await insist('the cluster has the newest level', async () => (await ask<{ level: number }>(installation, 'status')).level === LEVEL);
+  await insist(
+    'the cluster has the newest level',
+    async () => (await ask<{ level: number }>(installation, 'status')).level === LEVEL,
+  );
   await expectSettings(installation, choices);
   await expectData(installation);
   const groups = [...groupBy(await ask<Member[]>(installation, 'nodes', 'list'), ({ group }) => group).values()];
@@ -78,7 +92,11 @@ export async function expectUpgraded(installation: Installation, writer: Writer,
       const replicas = groups.flat().filter((member) => !masters.includes(member));
       const waits = (choices['write-quorum'] ?? 'auto') === 'auto';
       await untilHealthy(installation);
-      assert.equal(await writesWait(installation, replicas), waits, `whether writes wait at ${masters.map(({ id }) => id).join()}`);
+      assert.equal(
+        await writesWait(installation, replicas),
+        waits,
+        `whether writes wait at ${masters.map(({ id }) => id).join()}`,
+      );
       await undoDeletion(installation);
     }
   });
@@ -91,7 +109,8 @@ async function expectSettings(installation: Installation, choices: Choices): Pro
     if (!isRemovedSetting(name)) assert.equal(ofCluster[name], choices[name] ?? initial, name);
   // If the data nodes have different values, the command prints a list.
   for (const [name, value] of Object.entries({ ...DEFAULTS_OF_NODES, ...choices }))
-    if (!(name in ofCluster)) assert.deepEqual({ [name]: await ask(installation, 'settings', 'get', name) }, { [name]: value });
+    if (!(name in ofCluster))
+      assert.deepEqual({ [name]: await ask(installation, 'settings', 'get', name) }, { [name]: value });
 }
 
 function expectData(installation: Installation): Promise<void> {
@@ -141,7 +160,9 @@ async function undoDeletion(installation: Installation): Promise<void> {
 }
 
 async function untilHealthy(installation: Installation): Promise<void> {
-  await insist('the check passes', () => installation.slotcache('check').catch((error: Error) => sleep(SECOND_MS).then(() => Promise.reject(error))));
+  await insist('the check passes', () =>
+    installation.slotcache('check').catch((error: Error) => sleep(SECOND_MS).then(() => Promise.reject(error))),
+  );
 }
 
 async function ask<Value>(installation: Installation, ...words: string[]): Promise<Value> {

@@ -118,7 +118,10 @@ export class Writer {
 }
 
 /** Plays steps under a writer. If one throws, the report still has the figures of those before it. */
-export async function underWrites(cluster: { client(): Promise<Redis> }, play: (writer: Writer) => Promise<void>): Promise<Report> {
+export async function underWrites(
+  cluster: { client(): Promise<Redis> },
+  play: (writer: Writer) => Promise<void>,
+): Promise<Report> {
   const clients = [];
   for (const _ of upTo(CONNECTIONS)) clients.push(await cluster.client());
   const writer = new Writer(clients);

@@ -23,7 +23,9 @@ export async function withMachines<Result>(
   const directory = mkdtempSync(join(parent, 'machines-'));
   writeFileSync(join(directory, 'secret'), randomUUID(), { mode: 0o600 });
   const peers = places.map(({ host }) => host).join();
-  const machines = places.map(({ enter, host }) => new Machine(directory, host, ['--peers', peers, ...flags], enter, programsOf?.(host)));
+  const machines = places.map(
+    ({ enter, host }) => new Machine(directory, host, ['--peers', peers, ...flags], enter, programsOf?.(host)),
+  );
   const crashAll = (): void => machines.forEach((machine) => machine.crash());
   process.prependOnceListener('exit', crashAll);
   try {

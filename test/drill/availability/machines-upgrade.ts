@@ -47,7 +47,8 @@ export async function drillMachinesUpgrade(older: string, newer: string, variant
   const report = await withMachines(folder.path, play, [], PLACES, (host) => join(packageOf(host), 'dist/bin')).catch(
     (error: Error): Report => ({ figures: 'not completed', failures: [error.stack ?? error.message] }),
   );
-  if (report.failures.length > 0) return { ...report, figures: `${report.figures}\n  data and logs are kept in ${folder.path}` };
+  if (report.failures.length > 0)
+    return { ...report, figures: `${report.figures}\n  data and logs are kept in ${folder.path}` };
   folder.dispose();
   return report;
 }
@@ -55,7 +56,8 @@ export async function drillMachinesUpgrade(older: string, newer: string, variant
 /** It does not block, because the pauses of the writer are measured in this process. */
 async function install(checkout: string, target: string): Promise<void> {
   await rm(target, { recursive: true, force: true });
-  for (const name of ['dist', 'native', 'package.json']) await cp(join(checkout, name), join(target, name), { recursive: true });
+  for (const name of ['dist', 'native', 'package.json'])
+    await cp(join(checkout, name), join(target, name), { recursive: true });
   await symlink(join(checkout, 'node_modules'), join(target, 'node_modules'));
 }
 
@@ -69,7 +71,8 @@ async function restart(machine: Machine): Promise<void> {
 async function installationOf(machines: readonly Machine[]): Promise<Installation> {
   const slotcache = (...words: string[]): Promise<string> => machines[0].slotcache(...words);
   const ways: Omit<RedisOptions, 'replyMapping'>[] = [];
-  for (const flags of [['--direct'], []]) ways.push(JSON.parse(await slotcache('url', '--sentinel', '--json', ...flags)));
+  for (const flags of [['--direct'], []])
+    ways.push(JSON.parse(await slotcache('url', '--sentinel', '--json', ...flags)));
   let clients = 0;
   return {
     slotcache,
@@ -77,7 +80,10 @@ async function installationOf(machines: readonly Machine[]): Promise<Installatio
     client: async () => new Redis(ways[clients++ % ways.length]).on('error', () => {}),
     signal(host, signal) {
       const { pids } = machines.find((machine) => machine.host === host)!;
-      process.kill(pids.find((pid) => readFileSync(`/proc/${pid}/cmdline`, 'latin1').includes('cache-server'))!, signal);
+      process.kill(
+        pids.find((pid) => readFileSync(`/proc/${pid}/cmdline`, 'latin1').includes('cache-server'))!,
+        signal,
+      );
     },
   };
 }

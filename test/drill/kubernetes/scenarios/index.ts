@@ -14,7 +14,10 @@ export const SCENARIOS: Readonly<Record<string, { readonly run: Scenario; readon
   apply: { run: apply, does: 'helm template and kubectl apply, and scaling in that way' },
   argo: { run: argo, does: 'syncs with hooks and pruning as by Argo CD: 2 groups to 3 and back, and a fixed value' },
   extras: { run: extras, does: 'users from a Secret, a second password, scheduled backups and helm test' },
-  'last-release': { run: fromLastRelease, does: 'an upgrade from SLOTCACHE_LAST_RELEASE, which ends with the new defaults' },
+  'last-release': {
+    run: fromLastRelease,
+    does: 'an upgrade from SLOTCACHE_LAST_RELEASE, which ends with the new defaults',
+  },
   reinstall: { run: reinstall, does: 'changes that are refused; uninstall, and install over the volumes' },
   repair: { run: repair, does: 'an installation and upgrades that fail, and the way back' },
   lifecycle: { run: lifecycle, does: '2 groups to 3 and back, and a new image' },

@@ -83,7 +83,8 @@ export const fromLastRelease: Scenario = async (kubernetes) => {
   await new Release(kubernetes, release.name, LAST_CHART).install({ ...values, image: { repository, tag: lastTag } });
   const installation: Installation = {
     client: () => release.client(),
-    slotcache: (...words) => kubernetes.kubectl(['exec', `deploy/${release.fullname}-proxy`, '--', 'slotcache', ...words]),
+    slotcache: (...words) =>
+      kubernetes.kubectl(['exec', `deploy/${release.fullname}-proxy`, '--', 'slotcache', ...words]),
     signal: (name, signal) => kubernetes.kill({ name }, signal),
   };
   await prepareUpgrade(installation, USUAL_CHOICES, '/data/before.dump');
