@@ -67,7 +67,7 @@ export interface ControlHost {
 
 /** A part of a config server, with the events that it is notified of. */
 export interface ControlPart {
-  start(): void;
+  start?(): void;
   stop(): void;
   /** The state has changed. */
   stateChanged?(view: ClusterView): void;

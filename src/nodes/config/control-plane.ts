@@ -115,9 +115,9 @@ export class ControlPlane implements ControlHost {
   private isChangeDue = false;
   private isRunning = false;
   private isStopped = false;
-  private electedMs = NaN;
-  private isConfirmedLeader = false;
-  private isServing = false;
+  leaderSinceMs = NaN;
+  isElected = false;
+  isLeader = false;
   readonly status: ClusterStatus;
 
   constructor(
@@ -238,20 +238,8 @@ export class ControlPlane implements ControlHost {
     return this.machine.state;
   }
 
-  get isLeader(): boolean {
-    return this.isServing;
-  }
-
-  get isElected(): boolean {
-    return this.isConfirmedLeader;
-  }
-
   get leader(): NodeId {
     return this.raft.leader;
-  }
-
-  get leaderSinceMs(): number {
-    return this.electedMs;
   }
 
   get voters(): readonly NodeId[] {
@@ -280,7 +268,7 @@ export class ControlPlane implements ControlHost {
   }
 
   confirm(done: (isConfirmed: boolean) => void): void {
-    this.raft.read((isCurrent) => done(isCurrent && this.isServing));
+    this.raft.read((isCurrent) => done(isCurrent && this.isLeader));
   }
 
   tellPeers(message: PeerMessage): void {
@@ -332,7 +320,7 @@ export class ControlPlane implements ControlHost {
 
   /** Below OLDEST_LEVEL the state can only be read. Any other request has the level raised, and its forwarder repeats it. */
   private awaitsLevel(words: readonly string[]): boolean {
-    if (this.isServing || (!this.isConfirmedLeader && this.state.level >= OLDEST_LEVEL)) return false;
+    if (this.isLeader || (!this.isElected && this.state.level >= OLDEST_LEVEL)) return false;
     const { isRead, place } = treatmentOf(words);
     if (isRead && place === 'leader' && words[0].toUpperCase() !== 'LEASE') return false;
     this.levelKeeper.request();
@@ -352,17 +340,15 @@ export class ControlPlane implements ControlHost {
     requestId: string,
     done: (applied: Applied | 'not-leader' | 'lost') => void,
   ): void {
+    const refuse = (message: string): void =>
+      done({ outcome: { accepted: false, code: 'REFUSED', message }, answer: `-REFUSED ${message}` });
     if (levelOf(command) > this.state.level) {
       const reason = this.levelKeeper.obstacles.join(', ') || 'they are being asked (try again)';
-      const message = `all config servers must know this change, but ${reason}`;
-      return done({ outcome: { accepted: false, code: 'REFUSED', message }, answer: `-REFUSED ${message}` });
+      return refuse(`all config servers must know this change, but ${reason}`);
     }
     const atMs = this.parts.monitor.clocks.datingMs;
     const data = encodeCommand({ command, by, requestId, atMs });
-    if (data.length > CONTENT_BYTES_MAX) {
-      const message = `a change may have ${CONTENT_BYTES_MAX} bytes as JSON`;
-      return done({ outcome: { accepted: false, code: 'REFUSED', message }, answer: `-REFUSED ${message}` });
-    }
+    if (data.length > CONTENT_BYTES_MAX) return refuse(`a change may have ${CONTENT_BYTES_MAX} bytes as JSON`);
     this.raft.propose(data, (outcome) => {
       if (outcome.kind === 'applied') done(outcome.result as Applied);
       else done(outcome.kind);
@@ -451,7 +437,7 @@ export class ControlPlane implements ControlHost {
     this.peerDirectory.start();
     this.forwarder.start();
     this.membershipReconciler.start();
-    for (const part of this.allParts) part.start();
+    for (const part of this.allParts) part.start?.();
   }
 
   private received(from: NodeId, message: PeerMessage): void {
@@ -495,17 +481,17 @@ export class ControlPlane implements ControlHost {
 
   private leadershipChanged(): void {
     const { raft } = this;
-    if (raft.isLeader && Number.isNaN(this.electedMs)) {
+    if (raft.isLeader && Number.isNaN(this.leaderSinceMs)) {
       const { term } = raft;
-      this.electedMs = this.world.clock.monotonicMs();
+      this.leaderSinceMs = this.world.clock.monotonicMs();
       this.world.log('notice', `This config server leads, in term ${term}`);
       raft.read((isCurrent) => {
         if (isCurrent && raft.isLeader && raft.term === term) this.setConfirmedLeader(true);
       });
-    } else if (!raft.isLeader && !Number.isNaN(this.electedMs)) {
-      this.electedMs = NaN;
+    } else if (!raft.isLeader && !Number.isNaN(this.leaderSinceMs)) {
+      this.leaderSinceMs = NaN;
       this.world.log('notice', `This config server no longer leads; ${leaderText(raft.leader)}`);
-      if (this.isConfirmedLeader) this.setConfirmedLeader(false);
+      if (this.isElected) this.setConfirmedLeader(false);
     }
     this.forwarder.leaderChanged();
     // Not now: Raft calls this in the middle of its own work.
@@ -517,15 +503,15 @@ export class ControlPlane implements ControlHost {
   }
 
   private setConfirmedLeader(isConfirmed: boolean): void {
-    this.isConfirmedLeader = isConfirmed;
+    this.isElected = isConfirmed;
     this.reviewServing();
     this.levelKeeper.electionChanged();
   }
 
   private reviewServing(): void {
-    const isServing = this.isConfirmedLeader && this.state.level >= OLDEST_LEVEL;
-    if (isServing === this.isServing) return;
-    this.isServing = isServing;
+    const isServing = this.isElected && this.state.level >= OLDEST_LEVEL;
+    if (isServing === this.isLeader) return;
+    this.isLeader = isServing;
     for (const part of this.allParts) part.leadershipChanged?.();
   }
 

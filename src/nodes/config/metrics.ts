@@ -4,7 +4,7 @@
 import type { MetricsSource } from '../../parts/metrics';
 import type { Sample } from '../../parts/prometheus';
 import { certificateSamples } from '../../parts/views';
-import { SLOT_COUNT, type SlotId } from '../../slots';
+import { GROUP_NONE, SLOT_COUNT } from '../../slots';
 import type { ConfigNode } from './config-node';
 import type { ControlPlane } from './control-plane';
 import { findingsOf } from './health/findings';
@@ -68,8 +68,7 @@ function* problemSamples({ state, status }: ControlPlane): Iterable<Sample> {
 }
 
 function* slotSamples({ state: { view }, status }: ControlPlane): Iterable<Sample> {
-  let unassigned = 0;
-  for (let slot = 0; slot < SLOT_COUNT; slot++) if (view.ownerOf(slot as SlotId) === null) unassigned++;
+  const unassigned = view.slotsOf(GROUP_NONE).length;
   yield ['slotcache_config_slots', SLOT_COUNT - unassigned, { state: 'assigned' }];
   yield ['slotcache_config_slots', unassigned, { state: 'unassigned' }];
   const moves = status.moves() as { state: string; left: number; keys: number } | null;

@@ -148,7 +148,7 @@ export class FakeHost implements ControlHost {
   }
 
   start(): void {
-    for (const part of this.parts.all) part.start();
+    for (const part of this.parts.all) part.start?.();
     this.lead(true);
     this.time.run(200);
   }

@@ -494,12 +494,8 @@ function assignSlots({ args, options }: Call): ConfigReply {
 }
 
 function spreadSlots({ args, options }: Call): ConfigReply {
-  const groups: number[] = [];
-  for (const text of args) {
-    const group = integer(text);
-    if (!(group >= 0)) return notAnInteger();
-    groups.push(group);
-  }
+  const groups = args.map(integer);
+  if (!groups.every((group) => group >= 0)) return notAnInteger();
   return propose({ does: 'spread-slots', groups, force: options.has('FORCE') });
 }
 

@@ -15,6 +15,7 @@ import type { MoveRequest } from '../moves/commands';
 import type { RecoveryRequest } from '../recovery/request';
 import type { ConfigCommand, ConfigMember, FailoverKind } from '../state/records';
 import type { ReplyValue } from './cluster-status';
+import type { ControlAnswer } from './request-forwarder';
 import type { Refusal } from '../state/state';
 
 export { printable, printableUpTo };
@@ -89,12 +90,17 @@ export function refusalText({ code, message }: Pick<Refusal, 'message'> & { read
   return `${code} ${printableUpTo(message, REFUSAL_CHARS_MAX)}`;
 }
 
-export function value(value: ReplyValue): ConfigReply {
+export function value(value: ReplyValue): ControlAnswer {
   return { kind: 'value', value };
 }
 
-export function error(text: string): ConfigReply {
+export function error(text: string): ControlAnswer {
   return { kind: 'error', text };
+}
+
+/** The error for a request that the state of the cluster does not allow. */
+export function refusal(message: string, code = 'REFUSED'): ControlAnswer {
+  return error(refusalText({ code, message }));
 }
 
 export function propose(command: ConfigCommand): ConfigReply {

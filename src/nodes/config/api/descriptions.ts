@@ -62,7 +62,7 @@ export function describeProxies(state: ConfigState, status: ClusterStatus): Repl
     zone,
     'run-id': runId,
     ...status.lease(runId),
-    ...(status.proxyProblem && { problem: status.proxyProblem(runId) }),
+    problem: status.proxyProblem(runId),
   }));
 }
 
@@ -157,7 +157,7 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
 /** A group can restore what one of its members can, and the cluster what all its groups can. */
 function historySince({ view }: ConfigState, status: ClusterStatus): number | null {
   const owners = view.groups.filter(({ id }) => view.slotsOf(id).length > 0);
-  const infos = owners.map(({ members }) => members.flatMap(({ id }) => status.observation?.(id)?.info ?? []));
+  const infos = owners.map(({ members }) => members.flatMap(({ id }) => status.observation(id)?.info ?? []));
   if (infos.length === 0 || infos.some((ofGroup) => ofGroup.length === 0)) return null;
   const oldest = infos.map((ofGroup) => Math.min(...ofGroup.map((info) => info.historySince ?? Infinity)));
   if (oldest.includes(Infinity)) return 0;

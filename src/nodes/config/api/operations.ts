@@ -10,7 +10,7 @@ import { hasDirectPorts, writeProxyAnswer } from '../../../parts/views';
 import { membersOf, votersOf, type NodeId, type RaftNode } from '../../../raft';
 import { TOO_OLD } from '../../../slots';
 import { isFulfilledBy } from '../failover/failover-requests';
-import { refusalText, type Operation } from './config-reply';
+import { error, refusal, refusalText, value, type Operation } from './config-reply';
 import type { Applied } from '../state/config-machine';
 import type { LeaseAnswer, ServerDialer, SwitchOutcome } from '../control-host';
 import { listDatabases, modeVerdict } from '../databases/replies';
@@ -85,19 +85,14 @@ export class Operations {
         return this.renew(operation, answered);
       case 'join': {
         const { order, reason } = this.forming.apply(operation.applicant);
-        return answered({ kind: 'value', value: [order, reason] });
+        return answered(value([order, reason]));
       }
       case 'report':
-        return answered({
-          kind: 'value',
-          value: this.host.reports.take(operation.reporter, operation.id, operation.report),
-        });
+        return answered(value(this.host.reports.take(operation.reporter, operation.id, operation.report)));
       case 'top':
-        return describeTraffic(this.host.parts.modes.context, (value) => answered({ kind: 'value', value }));
+        return describeTraffic(this.host.parts.modes.context, (rows) => answered(value(rows)));
       case 'load':
-        return describeLoad(this.host.parts.modes.context, this.host.reports, (value) =>
-          answered({ kind: 'value', value }),
-        );
+        return describeLoad(this.host.parts.modes.context, this.host.reports, (rows) => answered(value(rows)));
       case 'add-member':
         return this.addMember(operation, by, requestId, answered);
       case 'change-master':
@@ -113,7 +108,7 @@ export class Operations {
       case 'moves':
         return this.changeMoves(operation, by, requestId, answered);
       case 'list-databases':
-        return listDatabases(this.host.parts.modes.context, (value) => answered({ kind: 'value', value }));
+        return listDatabases(this.host.parts.modes.context, (rows) => answered(value(rows)));
       case 'set-database-mode':
         return this.setMode(operation, by, requestId, answered);
       case 'recover':
@@ -123,7 +118,7 @@ export class Operations {
         });
       case 'await-common': {
         const { common } = this.host.parts;
-        const done = (): void => answered({ kind: 'value', value: this.host.state.view.version });
+        const done = (): void => answered(value(this.host.state.view.version));
         return common.awaitSupply(operation.memberId, done);
       }
       case 'accept-node':
@@ -151,8 +146,7 @@ export class Operations {
   /** Proposes a command, and answers with the new version or the refusal. */
   propose(command: ConfigCommand, by: string, requestId: string, answered: Answered): void {
     const { state } = this.host;
-    if (state.outcomeOf(requestId) === null && isRepetition(state, command))
-      return answered({ kind: 'value', value: state.view.version });
+    if (state.outcomeOf(requestId) === null && isRepetition(state, command)) return answered(value(state.view.version));
     // A new level may bring other defaults, which must not replace the value that is set here.
     const dependsOnLevel = command.does === 'set' || levelOf(command) > state.level;
     if (dependsOnLevel) this.levelKeeper.request();
@@ -182,7 +176,7 @@ export class Operations {
 
   private renew(operation: Of<'renew'>, answered: Answered): void {
     const answer = this.leaseFor(operation);
-    answered('error' in answer ? { kind: 'error', text: answer.error } : { kind: 'value', value: answer.values });
+    answered('error' in answer ? error(answer.error) : value(answer.values));
   }
 
   private leaseFor({ holder, listsCapabilities, report, runId, version }: Of<'renew'>): LeaseAnswer {
@@ -199,11 +193,11 @@ export class Operations {
         return parts.dualWrite.renewMirror(runId, version, report ?? null);
       case 'PROXY': {
         proxyWatch.renewing(runId, version, listsCapabilities);
-        const refusal = proxyWatch.isOutdated(runId) ? `this proxy ${TOO_OLD}` : '';
-        const isRefused = refusal !== '' || !listsCapabilities;
+        const reason = proxyWatch.isOutdated(runId) ? `this proxy ${TOO_OLD}` : '';
+        const isRefused = reason !== '' || !listsCapabilities;
         // A proxy that is not registered is told so first, because only then does the status show it.
         if (isRefused && [...state.proxies.values()].some((proxy) => proxy.runId === runId))
-          return { values: writeProxyAnswer(newest, { leaseMs: 0, refusal, cluster }) };
+          return { values: writeProxyAnswer(newest, { leaseMs: 0, refusal: reason, cluster }) };
         const answer = parts.dualWrite.renewProxy(runId, version, report ?? null);
         if ('values' in answer) parts.moves.proxyRenewed();
         return answer;
@@ -223,12 +217,12 @@ export class Operations {
       { does: 'add-member', group, member, engine: engine ?? present?.engine ?? 'redis', runId: '' },
       { atMs: 0, by },
     );
-    if (!trial.accepted) return answered({ kind: 'error', text: refusalText(trial) });
+    if (!trial.accepted) return answered(error(refusalText(trial)));
     if (!isChecked) return add(engine ?? present?.engine ?? null, '');
     const master = member.role === 'master' ? null : (present?.master ?? null);
     checkNewMember(this.host, { ...member, group, master, isForced }, (finding) => {
       if (finding.isFit) add(engine ?? finding.engine, finding.runId, finding.priorStream);
-      else answered({ kind: 'error', text: refusalText(finding) });
+      else answered(error(refusalText(finding)));
     });
   }
 
@@ -238,8 +232,7 @@ export class Operations {
     requestId: string,
     answered: Answered,
   ): void {
-    const refuse = (message: string): void =>
-      answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
+    const refuse = (message: string): void => answered(refusal(message));
     const group = this.host.state.view.groups.find(({ members }) => members.some(({ id }) => id === memberId));
     if (group === undefined) return refuse(`${memberId} is in no group`);
     const member = group.members.find(({ id }) => id === memberId)!;
@@ -251,7 +244,7 @@ export class Operations {
       );
     const candidate = { ...member, group: group.id, master: member === group.master ? null : group.master, isForced };
     checkNewMember(this.host, candidate, (finding) => {
-      if (!finding.isFit) return answered({ kind: 'error', text: refusalText(finding) });
+      if (!finding.isFit) return answered(error(refusalText(finding)));
       if (finding.engine !== group.engine)
         return refuse(`group ${group.id} needs a server of the engine ${group.engine}`);
       // The former node id keeps clients away until the reconciler has seen the new one.
@@ -265,15 +258,12 @@ export class Operations {
     const { kind, group, target, epoch } = operation;
     if (this.switching.get(group) === requestId) return this.awaitChangeOfMaster(operation, requestId, answered);
     if (epoch !== undefined && epoch !== this.host.state.view.group(group)?.epoch)
-      return answered({ kind: 'error', text: `REFUSED group ${group} is not at epoch ${epoch}` });
-    if (this.switching.has(group)) {
-      const message = `a change of master in group ${group} is being made`;
-      return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
-    }
+      return answered(error(`REFUSED group ${group} is not at epoch ${epoch}`));
+    if (this.switching.has(group)) return answered(refusal(`a change of master in group ${group} is being made`));
     const move = this.host.state.view.moves.find((each) => each.source === group || each.target === group);
     if (move !== undefined && kind === 'planned' && operation.isForced !== true) {
       const message = `group ${group} moves slots (move ${move.id}), and a switch would begin that copy anew; FORCE does it anyway`;
-      return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
+      return answered(refusal(message));
     }
     const again = (): void => this.changeMaster(operation, by, requestId, answered);
     if (this.needsNewMember(operation))
@@ -281,8 +271,8 @@ export class Operations {
     this.switching.set(group, requestId);
     const ended = (outcome: SwitchOutcome): void => {
       this.switching.delete(group);
-      if (outcome.isDone) answered({ kind: 'value', value: { group, master: outcome.newMaster, how: outcome.text } });
-      else answered({ kind: 'error', text: refusalText(outcome) });
+      if (outcome.isDone) answered(value({ group, master: outcome.newMaster, how: outcome.text }));
+      else answered(error(refusalText(outcome)));
     };
     this.host.parts.driver.request(kind, group, target, by, ended, operation.isForced !== true);
   }
@@ -321,14 +311,10 @@ export class Operations {
         if (this.host.state.outcomeOf(requestId) === null) return answered({ kind: 'not-leader' });
         const report = this.host.state.reports.filter((each) => each.group === group).at(-1);
         const message = isOver ? undefined : this.host.parts.driver.problemOf(group)?.problem;
-        if (message !== undefined) return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
+        if (message !== undefined) return answered(refusal(message));
         if (!isOver || report === undefined) return answered({ kind: 'lost' });
-        if (isFulfilledBy(report)) {
-          answered({
-            kind: 'value',
-            value: { group, master: report.newMaster || report.formerMaster, how: report.reason },
-          });
-        } else answered({ kind: 'error', text: refusalText({ code: 'ABANDONED', message: report.reason }) });
+        if (!isFulfilledBy(report)) return answered(refusal(report.reason, 'ABANDONED'));
+        answered(value({ group, master: report.newMaster || report.formerMaster, how: report.reason }));
       },
     );
   }
@@ -351,7 +337,7 @@ export class Operations {
     askMasters(modes.context, (masters) => {
       const present = this.host.state.view.dualWrite;
       const mirror = dualWrite.startBlocker() === '' ? 'yes' : 'no';
-      answered({ kind: 'value', value: { mirror, ...describeLogins(this.host.logins, present), masters } });
+      answered(value({ mirror, ...describeLogins(this.host.logins, present), masters }));
     });
   }
 
@@ -363,9 +349,8 @@ export class Operations {
       configPassword: logins.requirepass,
       random: world.random,
     });
-    if (request.verb === 'UPDATE' && after === state.view.dualWrite)
-      return answered({ kind: 'value', value: state.view.version });
-    if (typeof after === 'string') return answered({ kind: 'error', text: after });
+    if (request.verb === 'UPDATE' && after === state.view.dualWrite) return answered(value(state.view.version));
+    if (typeof after === 'string') return answered(error(after));
     const before = state.view.dualWrite?.version ?? 0;
     const command = { does: 'set-dual-write', before, viewVersion: null, after, text: requestText(request) } as const;
     this.propose(command, by, requestId, (verdict) => this.awaitDualWrite(request, verdict, answered));
@@ -379,12 +364,9 @@ export class Operations {
       (isOver) => {
         const { events, view } = this.host.state;
         if (!isOver) return answered({ kind: 'lost' });
-        if (isFulfilled(request, view.dualWrite)) return answered({ kind: 'value', value: view.version });
+        if (isFulfilled(request, view.dualWrite)) return answered(value(view.version));
         const reasons = events.flatMap(({ text }) => /^DUALWRITE ABANDON \((.*)\)$/.exec(text)?.[1] ?? []);
-        answered({
-          kind: 'error',
-          text: refusalText({ code: 'ABANDONED', message: reasons.at(-1) ?? 'it was changed meanwhile' }),
-        });
+        answered(refusal(reasons.at(-1) ?? 'it was changed meanwhile', 'ABANDONED'));
       },
     );
   }
@@ -398,7 +380,7 @@ export class Operations {
       () => blocker() === '' && host.state.view.leftovers.length === 0,
       () => {
         const message = host.raft.isLeader ? blocker() : '';
-        if (message !== '') return answered({ kind: 'error', text: refusalText({ code: 'REFUSED', message }) });
+        if (message !== '') return answered(refusal(message));
         this.propose(command, by, requestId, (begun) => this.awaitMode(command.database, begun, answered));
       },
       MODE_START_MS_MAX,
@@ -436,8 +418,8 @@ export class Operations {
       this.waitUntil(
         () => votersOf(this.host.raft.membership).includes(id) || this.levelKeeper.isTooOld(id),
         (isOver) => {
-          if (!this.levelKeeper.isTooOld(id)) return answered(isOver ? verdict : { kind: 'error', text: late });
-          this.propose({ does: 'remove-config', id }, by, '', () => answered({ kind: 'error', text: old }));
+          if (!this.levelKeeper.isTooOld(id)) return answered(isOver ? verdict : error(late));
+          this.propose({ does: 'remove-config', id }, by, '', () => answered(error(old)));
         },
       );
     });
@@ -456,14 +438,11 @@ export class Operations {
 
   private lead(id: NodeId, answered: Answered): void {
     const { raft } = this.host;
-    if (!votersOf(raft.membership).includes(id)) {
-      return answered({ kind: 'error', text: `REFUSED config server ${id} does not vote` });
-    }
-    if (id === raft.id) return answered({ kind: 'value', value: 'OK' });
-    raft.transferTo(id, (isDone) => {
-      const failed: Verdict = { kind: 'error', text: `REFUSED config server ${id} did not take over` };
-      answered(isDone ? { kind: 'value', value: 'OK' } : failed);
-    });
+    if (!votersOf(raft.membership).includes(id)) return answered(error(`REFUSED config server ${id} does not vote`));
+    if (id === raft.id) return answered(value('OK'));
+    raft.transferTo(id, (isDone) =>
+      answered(isDone ? value('OK') : error(`REFUSED config server ${id} did not take over`)),
+    );
   }
 
   /**
@@ -484,7 +463,7 @@ export class Operations {
 
 /** The answer to a request, from the text that the state keeps as its outcome. */
 export function answerOf(text: string): Verdict {
-  if (text.startsWith(':')) return { kind: 'value', value: Number(text.slice(1)) };
+  if (text.startsWith(':')) return value(Number(text.slice(1)));
   const space = text.indexOf(' ');
-  return { kind: 'error', text: refusalText({ code: text.slice(1, space), message: text.slice(space + 1) }) };
+  return refusal(text.slice(space + 1), text.slice(1, space));
 }

@@ -31,8 +31,6 @@ export class ModeDriver implements ControlPart {
 
   constructor(readonly context: MoveContext) {}
 
-  start(): void {}
-
   stop(): void {
     this.cancelTick?.();
     this.cancelTick = null;

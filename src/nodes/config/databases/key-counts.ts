@@ -6,7 +6,7 @@ import { GROUP_NONE, type ClusterView, type Group } from '../../../slots';
 import type { LinkReply } from '../control-host';
 import { readInfo } from '../failover/info-reader';
 import { runIdOf } from '../moves/changes';
-import type { MoveContext } from '../moves/context';
+import type { MoveContext, Question } from '../moves/context';
 
 /** The numbers of keys by group, and then by database. Empty databases and groups without an answer are missing. */
 export type KeyCounts = ReadonlyMap<number, ReadonlyMap<number, number>>;
@@ -29,25 +29,16 @@ export function countKeys(
   done: (counts: KeyCounts) => void,
   version = -1,
 ): void {
-  const { state, world } = context.host;
+  const { state } = context.host;
   const counts = new Map<number, Map<number, number>>();
-  let missing = groups.length;
-  if (missing === 0) return done(counts);
-  const end = (): void => {
-    missing = 0;
-    cancel();
-    done(counts);
-  };
-  const cancel = world.timers.after(ANSWER_MS_MAX, end);
-  for (const group of groups) {
-    context.ask(group.master!.id, ['INFO'], (reply) => {
-      if (missing === 0) return;
+  const questions = groups.map((group): Question => {
+    const take = (reply: LinkReply): void => {
       const found = countsIn(reply, runIdOf(state, group), version);
       if (found !== null) counts.set(group.id, found);
-      missing--;
-      if (missing === 0) end();
-    });
-  }
+    };
+    return [group.master!.id, ['INFO'], take];
+  });
+  context.askAll(questions, ANSWER_MS_MAX, () => done(counts));
 }
 
 /** The groups that have keys of the database, with the most keys first. */
@@ -58,7 +49,7 @@ export function holdersOf(counts: KeyCounts, database: number): { group: number;
 }
 
 /** Returns null unless the accepted process answers, because a restarted one may lack keys that its replicas have. */
-function countsIn(reply: LinkReply | Error, runId: string, version: number): Map<number, number> | null {
+function countsIn(reply: LinkReply, runId: string, version: number): Map<number, number> | null {
   if (typeof reply !== 'string') return null;
   const report = readInfo(reply)?.report;
   if (report?.runId !== runId || report.role !== 'master' || report.isLoading) return null;

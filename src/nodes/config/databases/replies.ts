@@ -3,7 +3,7 @@
  */
 import { sum } from '../../../base';
 import { NO_HOME, type ClusterView, type SlotId } from '../../../slots';
-import { refusalText } from '../api/config-reply';
+import { refusal } from '../api/config-reply';
 import type { DatabaseListRow, DatabaseSetReply } from '../api/reply-types';
 import type { Verdict } from '../api/request-forwarder';
 import type { MoveContext } from '../moves/context';
@@ -39,7 +39,7 @@ export function modeVerdict({ events, view }: StateParts, database: number, vers
   const pattern = new RegExp(`^DATABASES (?:SET|END|ABANDON) ${database} `);
   const next = events.find((event) => event.version > version && pattern.test(event.text));
   const message = /^DATABASES ABANDON \d+ \((.*)\)$/.exec(next?.text ?? '')?.[1];
-  if (message !== undefined) return { kind: 'error', text: refusalText({ code: 'REFUSED', message }) };
+  if (message !== undefined) return refusal(message);
   const mode = view.databases.modeOf(database);
   const value: DatabaseSetReply = { database, mode, group: groupOf(view, database), version: view.version };
   return { kind: 'value', value };

@@ -12,15 +12,16 @@
  * A phase that takes too long is abandoned. All progress comes from the state and from renewals, so any later leader
  * continues.
  */
+import { jsonOrNull } from '../../../base';
 import { LeaseTable } from '../../../failover';
 import { addressText } from '../../../net';
 import { holdsCommands, isCacheServer, routesOutside, type DualWrite } from '../../../slots';
-import { reachableReport, writeProxyAnswer, type MirrorReport } from '../../../parts/views';
+import { MIRROR_REPORT, reachableReport, writeProxyAnswer, type MirrorReport } from '../../../parts/views';
 import { printable } from '../api/config-reply';
 import type { ControlHost, ControlPart, LeaseAnswer } from '../control-host';
 import type { LeaseManager } from '../leases/lease-manager';
 import type { DualWriteBlockers } from './commands';
-import { NO_MIRROR, readMirrorReport } from './report';
+import { NO_MIRROR } from './report';
 
 const TICK_MS = 50;
 const START_MS_MAX = 10_000;
@@ -54,8 +55,6 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
     private readonly host: ControlHost,
     private readonly proxies: LeaseManager,
   ) {}
-
-  start(): void {}
 
   stop(): void {
     this.cancelTick?.();
@@ -119,7 +118,7 @@ export class DualWriteDriver implements ControlPart, DualWriteBlockers {
     if (this.isProposing || version < present.version) return none;
     const leaseMs = host.state.settings['lease-ms'];
     this.leases.grant('mirror', leaseMs, nowMs);
-    this.lastReport = { report: readMirrorReport(report ?? ''), atMs: nowMs };
+    this.lastReport = { report: jsonOrNull(MIRROR_REPORT, report ?? ''), atMs: nowMs };
     this.advance();
     return this.mirrorAnswer(leaseMs, this.isHeld(present) ? present.version : -1);
   }

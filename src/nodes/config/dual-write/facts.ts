@@ -5,8 +5,7 @@
 import { openAccess } from '../../../parts/external';
 import type { DualWrite } from '../../../slots';
 import type { DualWriteFactsReply } from '../api/reply-types';
-import type { LinkReply } from '../control-host';
-import type { MoveContext } from '../moves/context';
+import type { MoveContext, Question } from '../moves/context';
 
 const ANSWER_MS_MAX = 2000;
 const INFO_LINES =
@@ -43,29 +42,17 @@ export function describeLogins(
 
 /** `done` is called once. A master that does not answer in time has an empty `info`. */
 export function askMasters(context: MoveContext, done: (masters: DualWriteFactsReply['masters']) => void): void {
-  const { state, world } = context.host;
+  const { state } = context.host;
   const masters = state.view.groups
     .filter(({ id, master }) => master !== null && state.view.slotsOf(id).length > 0)
     .map(({ master }) => ({ id: master!.id, info: '', databases: null as number | null }));
-  let missing = 2 * masters.length;
-  if (missing === 0) return done([]);
-  const end = (): void => {
-    missing = 0;
-    cancel();
-    done(masters);
-  };
-  const cancel = world.timers.after(ANSWER_MS_MAX, end);
-  const ask = (id: string, words: string[], take: (reply: LinkReply | Error) => void): void =>
-    context.ask(id, words, (reply) => {
-      if (missing === 0) return;
-      take(reply);
-      missing--;
-      if (missing === 0) end();
-    });
-  for (const master of masters) {
-    ask(master.id, ['INFO', 'all'], (reply) => (master.info = String(reply).match(INFO_LINES)?.join('\r\n') ?? ''));
-    ask(master.id, ['CONFIG', 'GET', 'databases'], (reply) => {
-      if (Array.isArray(reply)) master.databases = Number(reply[1]) || null;
-    });
-  }
+  const questions = masters.flatMap((master): Question[] => [
+    [master.id, ['INFO', 'all'], (reply) => (master.info = String(reply).match(INFO_LINES)?.join('\r\n') ?? '')],
+    [
+      master.id,
+      ['CONFIG', 'GET', 'databases'],
+      (reply) => (master.databases = (Array.isArray(reply) && Number(reply[1])) || null),
+    ],
+  ]);
+  context.askAll(questions, ANSWER_MS_MAX, () => done(masters));
 }

@@ -1,18 +1,12 @@
 /**
- * Reads the report of a mirror, and shows it with the state of the dual write.
+ * Shows the report of a mirror with the state of the dual write.
  */
-import { jsonOrNull } from '../../../base';
 import { addressText } from '../../../net';
 import type { DualWrite } from '../../../slots';
-import { MIRROR_REPORT, type MirrorReport } from '../../../parts/views';
+import type { MirrorReport } from '../../../parts/views';
 import type { DualWriteReply } from '../api/reply-types';
 
 export const NO_MIRROR = 'no cache-mirror is running';
-
-/** Returns null if the text is not a report. */
-export function readMirrorReport(text: string): MirrorReport | null {
-  return jsonOrNull(MIRROR_REPORT, text);
-}
 
 export function describeDualWrite(dualWrite: DualWrite | null, report: MirrorReport | null): DualWriteReply {
   if (dualWrite === null) return { mode: 'off' };

@@ -138,10 +138,7 @@ export class FailoverDriver implements ControlPart {
     this.cancelCheck = null;
     for (const each of [this.proposed, this.orders, this.unwritableSinceMs, this.obstacles, this.running]) each.clear();
     if (!this.host.isLeader) {
-      this.requests.failAll(
-        'NOQUORUM',
-        'this config server no longer leads; the new leader continues the change of master',
-      );
+      this.requests.leadershipLost();
       this.stopSteps();
       return;
     }

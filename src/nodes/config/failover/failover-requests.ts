@@ -98,8 +98,9 @@ export class FailoverRequests {
   }
 
   /** Answers all waiting requests with an error. */
-  failAll(code: string, message: string): void {
-    for (const group of this.waiting.keys()) this.settle(group, { isDone: false, code, message });
+  leadershipLost(): void {
+    const message = 'this config server no longer leads; the new leader continues the change of master';
+    for (const group of this.waiting.keys()) this.settle(group, { isDone: false, code: 'NOQUORUM', message });
   }
 }
 

@@ -51,8 +51,6 @@ export class GroupWatch implements ControlPart {
     monitor.listeners.push((memberId) => this.memberChanged(memberId));
   }
 
-  start(): void {}
-
   stop(): void {
     this.watched.clear();
   }

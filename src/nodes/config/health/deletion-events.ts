@@ -31,8 +31,6 @@ export class DeletionEvents implements ControlPart {
     monitor.listeners.push((memberId) => this.review(memberId));
   }
 
-  start(): void {}
-
   stop(): void {
     this.cancel?.();
     this.cancel = null;

@@ -99,7 +99,7 @@ export function livenessOf(state: ConfigState, status: ClusterStatus, host: stri
   const { observation, reports } = status;
   if (reports?.ofMachine(host) != null) return 'up';
   const answers =
-    [...state.members.keys()].some((id) => hostOf(id) === host && observation?.(id)?.info != null) ||
+    [...state.members.keys()].some((id) => hostOf(id) === host && observation(id)?.info != null) ||
     state.configs.some(({ address, id }) => hostOf(address) === host && reports?.isConnected(id)) ||
     proxyHostsOf(state, status).has(host);
   if (!answers) return 'down';

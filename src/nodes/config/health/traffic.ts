@@ -9,7 +9,7 @@ import { hasDirectClients } from '../../../parts/views';
 import type { LoadReplyRow, TopRow } from '../api/reply-types';
 import type { LinkReply } from '../control-host';
 import { readInfo } from '../failover/info-reader';
-import type { MoveContext } from '../moves/context';
+import type { MoveContext, Question } from '../moves/context';
 import type { Reports } from './reports';
 
 const ANSWER_MS_MAX = 1000;
@@ -17,9 +17,6 @@ const SLOW_COMMANDS_MAX = 32;
 const NAME_CHARS_MAX = 100;
 /** The daemons send each other these all the time. */
 const OWN_COMMAND = /^cmdstat_(?:ping|info|replconf|psync|slotcache|slowlog|hello|auth|client|config|select)(?:\||$)/;
-
-/** `take` is called if the node answers in time and without an error. */
-type Question = readonly [node: string, words: readonly string[], take: (reply: LinkReply) => void];
 
 /** `done` is called once. A master that does not answer in time has no `counters`. */
 export function describeTraffic(context: MoveContext, done: (rows: TopRow[]) => void): void {
@@ -32,7 +29,7 @@ export function describeTraffic(context: MoveContext, done: (rows: TopRow[]) => 
     ['INFO', 'all'],
     (reply) => (row.counters = countersOf(String(reply), context.nowMs - askedMs)),
   ]);
-  askAll(context, questions, () => done(rows));
+  context.askAll(questions, ANSWER_MS_MAX, () => done(rows));
 }
 
 /** `done` is called once. */
@@ -52,25 +49,7 @@ export function describeLoad(context: MoveContext, reports: Reports, done: (rows
       if (hasClients) questions.push([id, ['SLOTCACHE', 'LOAD'], (reply) => (row.report = String(reply))]);
     }
   }
-  askAll(context, questions, () => done(rows));
-}
-
-function askAll(context: MoveContext, questions: readonly Question[], done: () => void): void {
-  let missing = questions.length;
-  if (missing === 0) return done();
-  const end = (): void => {
-    missing = 0;
-    cancel();
-    done();
-  };
-  const cancel = context.host.world.timers.after(ANSWER_MS_MAX, end);
-  for (const [node, words, take] of questions)
-    context.ask(node, words, (reply) => {
-      if (missing === 0) return;
-      if (!(reply instanceof Error)) take(reply);
-      missing--;
-      if (missing === 0) end();
-    });
+  context.askAll(questions, ANSWER_MS_MAX, () => done(rows));
 }
 
 function countersOf(text: string, roundTripMs: number): TopRow['counters'] {

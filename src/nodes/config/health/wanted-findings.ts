@@ -51,7 +51,7 @@ export function* wantedFindings(state: ConfigState, status: ClusterStatus): Iter
 function* machineSettingFindings(state: ConfigState, { observation }: ClusterStatus): Iterable<Finding> {
   const { users } = state.view;
   const count = stayingHosts(state).length;
-  const needsAll = (id: string): boolean => (observation?.(id)?.info?.replicasNeeded ?? 0) >= count - 1;
+  const needsAll = (id: string): boolean => (observation(id)?.info?.replicasNeeded ?? 0) >= count - 1;
   if (count >= SAFE_CONFIG_COUNT && [...state.members.keys()].some(needsAll)) {
     const remedy = `Add a machine, or run 'slotcache settings set write-quorum auto', and set min-replicas-to-write to ${count - 2} if you use it.`;
     yield warning('no-spare-replica', 'Writes need all machines, and would stop if one were lost.', remedy);
@@ -148,7 +148,7 @@ export function overrideNotes(
       ? []
       : [`${name} is '${value}' for the cluster, whatever the flags or files of ${someOf(ids)} say.`];
   const ofServers = view.common.flatMap(({ kind, name, value }) => {
-    const isOverridden = (id: string) => kind === 'setting' && observation?.(id)?.info?.overridden?.includes(name);
+    const isOverridden = (id: string) => kind === 'setting' && observation(id)?.info?.overridden?.includes(name);
     return noteOf(name, decodeUtf8(value), [...members.keys()].filter(isOverridden));
   });
   const ofProxies = view.proxySettings.flatMap(({ name, value }) => {

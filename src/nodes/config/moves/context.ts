@@ -13,6 +13,9 @@ import type { MoveCommand } from './records';
 const CALM_FACTOR = 3;
 const RELAY_PING_MS = 100;
 
+/** `take` is called if the node answers in time and without an error. */
+export type Question = readonly [node: string, words: readonly string[], take: (reply: LinkReply) => void];
+
 export class MoveContext {
   /** How often the limit of a hold has been doubled. The next move inherits it, because the machines are as slow. */
   holdDoublings = 0;
@@ -56,6 +59,25 @@ export class MoveContext {
     const relay = this.relays.get(address);
     if (relay === undefined) this.monitor.command(address, words.map(String), done);
     else relay.command(words.map(String), done);
+  }
+
+  /** `done` is called once: when all have answered, or after `limitMs`. */
+  askAll(questions: readonly Question[], limitMs: number, done: () => void): void {
+    let missing = questions.length;
+    if (missing === 0) return done();
+    const end = (): void => {
+      missing = 0;
+      cancel();
+      done();
+    };
+    const cancel = this.host.world.timers.after(limitMs, end);
+    for (const [node, words, take] of questions)
+      this.ask(node, words, (reply) => {
+        if (missing === 0) return;
+        if (!(reply instanceof Error)) take(reply);
+        missing--;
+        if (missing === 0) end();
+      });
   }
 
   propose(command: MoveCommand, done: () => void): void {

@@ -42,8 +42,6 @@ export class MoveDriver implements ControlPart {
     this.context = new MoveContext(host, monitor, leases);
   }
 
-  start(): void {}
-
   stop(): void {
     this.cancelTick?.();
     this.cancelTick = null;
