@@ -69,11 +69,11 @@ export {
   type Additions,
   type GivenServer,
 } from './import/given';
-export { isInSync, NO_MIRROR, Progress, remedyOf, type Running } from './import/progress';
+export { isInSync, NO_MIRROR, remedyOf, type Running } from './import/progress';
 export { retrySwitch } from './import/retry-switch';
 export { ImportSteps, type ImportContext, type Verified } from './import/steps';
 export { checkedRules, checkLockOut, type LockOutContext } from './lock-out';
-export { OF_DAEMONS, readLoad, type ClusterLoad, type SlowRow } from './load';
+export { OF_DAEMONS, readLoad, type ClusterLoad } from './load';
 export { logIn, type ConnectOptions, type NodeLogin } from './login';
 export { notFound, Problem, STATUSES } from './problem';
 export { refuseOtherWriters } from './import/other-writers';

@@ -17,7 +17,7 @@ import { EXIT, Failure } from './failure';
 import { problemText } from './status/verbs';
 import { planAndRun } from './platform/tasks';
 import { textOf } from './present';
-import { change, read, sayingWhy, type Verb, type VerbContext, type VerbOptions } from './verb';
+import { change, read, sayingWhy, showVersion, type Verb, type VerbContext, type VerbOptions } from './verb';
 
 const UNMET: readonly string[] = ['setting-refused', 'restart-pending'] satisfies FindingKind[];
 const SYNC_DELAY_SECONDS_MAX = 3600;
@@ -51,7 +51,7 @@ export const SETTING_VERBS: readonly Verb[] = [
     {
       options: CHOICES,
       async steps(context, words, options) {
-        const { args, control, show } = context;
+        const { args, control } = context;
         const { CLUSTER_SETTINGS, isRemovedSetting } = await import('../../nodes/config');
         const name = args[0].toLowerCase();
         if (isRemovedSetting(name))
@@ -62,8 +62,7 @@ export const SETTING_VERBS: readonly Verb[] = [
         // The config servers count minutes, and an operator may mean days.
         if (/^backup-(every|keep)$/i.test(args[0]) && /^0*[1-9]\d*$/.test(args[1]))
           throw new Failure(EXIT.refused, `give a unit: ${args[1]}m, ${args[1]}h or ${args[1]}d`);
-        const version = await control.send(words, 'with-id');
-        show(version, `done: version ${textOf(version)}`);
+        showVersion(context, await control.send(words, 'with-id'));
       },
     },
   ),
@@ -139,7 +138,7 @@ function ofBoth(name: string): Failure {
 
 /** The daemons do not return to their own values at once, because that could evict keys or end an append-only file unasked. */
 export const unsetCommon: NonNullable<Verb['steps']> = async (context, words) => {
-  const { args, control, show } = context;
+  const { args, control } = context;
   const [kind, name] = args;
   const daemon = chosen({}).find((each) => KINDS[each] === kind.toLowerCase());
   const kept = (await control.read('COMMON LIST')).find((row) => row.kind === kind.toLowerCase() && row.name === name);
@@ -149,7 +148,7 @@ export const unsetCommon: NonNullable<Verb['steps']> = async (context, words) =>
     context.say(
       `Each running ${daemon} keeps ${name} '${decodeUtf8(kept.value)}' until it restarts, and then takes the value of its flags, its file or the default. To change it now, run 'slotcache settings set --${daemon} ${name} <value>'.`,
     );
-  show(version, `done: version ${textOf(version)}`);
+  showVersion(context, version);
 };
 
 export function chosen(options: VerbOptions): Daemon[] {

@@ -9,7 +9,7 @@ import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
 import { valuesOf } from '../verb';
 import { readUserFile } from './spec-file';
-import { listing, type AdminContext, type PlatformVerb } from './verb';
+import { listing, perform, type AdminContext, type PlatformVerb } from './verb';
 
 export const ACCESS_VERBS: readonly PlatformVerb[] = [
   {
@@ -40,7 +40,7 @@ export const ACCESS_VERBS: readonly PlatformVerb[] = [
     description: 'create or change an account: viewer, auditor, operator or admin; by default for all businesses',
     options: [['--keys <right>', 'what it may do with keys and values: none (at first), read or write']],
     run: (context, [name, role, ...businesses], { keys }) =>
-      change(context, api('PUT /accounts/{name}', { name, role: role as Role, businesses, keys: keys as KeyRight })),
+      perform(context, api('PUT /accounts/{name}', { name, role: role as Role, businesses, keys: keys as KeyRight })),
   },
   {
     name: 'accounts password',
@@ -52,14 +52,14 @@ export const ACCESS_VERBS: readonly PlatformVerb[] = [
       const password = await context.password('New password: ');
       if (oldPassword !== undefined && password === '')
         throw new Failure(EXIT.usage, 'your own password needs two lines: the old password, and then the new one');
-      await change(context, api('PUT /accounts/{name}/password', { name, password, oldPassword }));
+      await perform(context, api('PUT /accounts/{name}/password', { name, password, oldPassword }));
     },
   },
   {
     name: 'accounts delete',
     syntax: '<account>',
     description: 'delete an account with its tokens',
-    run: (context, [name]) => change(context, api('DELETE /accounts/{name}', { name })),
+    run: (context, [name]) => perform(context, api('DELETE /accounts/{name}', { name })),
   },
   {
     name: 'tokens list',
@@ -86,7 +86,7 @@ export const ACCESS_VERBS: readonly PlatformVerb[] = [
     name: 'tokens revoke',
     syntax: '<id>',
     description: 'end a token',
-    run: (context, [id]) => change(context, api('DELETE /tokens/{id}', { id })),
+    run: (context, [id]) => perform(context, api('DELETE /tokens/{id}', { id })),
   },
   {
     name: 'audit list',
@@ -128,13 +128,9 @@ export const ACCESS_VERBS: readonly PlatformVerb[] = [
     name: 'audit accept',
     syntax: '<reason>',
     description: 'record that entries are missing, as after a restore of the admin',
-    run: (context, [reason]) => change(context, api('POST /audit/accept', { reason })),
+    run: (context, [reason]) => perform(context, api('POST /audit/accept', { reason })),
   },
 ];
-
-async function change(context: AdminContext, request: ApiRequest): Promise<void> {
-  context.show(await context.send(request), 'done');
-}
 
 async function showToken(context: AdminContext, request: ApiRequest<{ token: string }>): Promise<void> {
   const answer = await context.send(request);

@@ -3,8 +3,9 @@
  */
 import type { AddressDescription } from '../../../platform/admin';
 import { cellText } from '../../../parts/documents';
+import { api } from '../../../platform/api';
 import { textOf } from '../present';
-import type { PlatformVerb } from './verb';
+import { perform, type PlatformVerb } from './verb';
 
 export const ADDRESS_VERBS: readonly PlatformVerb[] = [
   {
@@ -30,8 +31,8 @@ export const ADDRESS_VERBS: readonly PlatformVerb[] = [
     name: 'clusters release',
     syntax: '<cluster> <node>',
     description: 'remove a retiring load balancer now, and close the connections that it still has',
-    run: async (context, [cluster, node]) =>
-      context.show(await context.call('POST /clusters/{cluster}/nodes/{node}/release', { cluster, node }), 'done'),
+    run: (context, [cluster, node]) =>
+      perform(context, api('POST /clusters/{cluster}/nodes/{node}/release', { cluster, node })),
   },
 ];
 

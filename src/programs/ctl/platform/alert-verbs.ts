@@ -1,10 +1,11 @@
 import type { Plain } from '../../../operations';
 import type { AlertView } from '../../../platform/admin';
 import { DAY_MS, HOUR_MS } from '../../../base';
+import { api } from '../../../platform/api';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
 import type { VerbOptions } from '../verb';
-import type { AdminContext, PlatformVerb } from './verb';
+import { perform, type AdminContext, type PlatformVerb } from './verb';
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: HOUR_MS, d: DAY_MS };
 
@@ -45,9 +46,8 @@ export const ALERT_VERBS: readonly PlatformVerb[] = [
     name: 'alerts ack',
     syntax: '<id> [note]',
     description: 'acknowledge a firing alert; the webhook gets no more reminders of it',
-    async run(context, [id, note = '']) {
-      context.show(await context.call('POST /alerts/{id}/ack', { id, note }), `Alert ${id} is acknowledged.`);
-    },
+    run: (context, [id, note = '']) =>
+      perform(context, api('POST /alerts/{id}/ack', { id, note }), `Alert ${id} is acknowledged.`),
   },
   {
     name: 'alerts rules',
@@ -102,9 +102,7 @@ export const ALERT_VERBS: readonly PlatformVerb[] = [
     name: 'silences delete',
     syntax: '<id>',
     description: 'end a silence',
-    async run(context, [id]) {
-      context.show(await context.call('DELETE /silences/{id}', { id }), `Silence ${id} has ended.`);
-    },
+    run: (context, [id]) => perform(context, api('DELETE /silences/{id}', { id }), `Silence ${id} has ended.`),
   },
 ];
 

@@ -12,7 +12,7 @@ import { JOB_QUEUE_RULES, SlotRules } from '../../../slots';
 import { EXIT, Failure } from '../failure';
 import { progressOf, valuesOf, type VerbOptions } from '../verb';
 import { FORMAT_OPTION, formatOf, printData, printRoute } from './export';
-import { listing, type AdminContext, type PlatformVerb } from './verb';
+import { listing, perform, type AdminContext, type PlatformVerb } from './verb';
 
 const POLL_MS = 250;
 const CHUNK_BYTES = MIB;
@@ -73,15 +73,13 @@ export const ANALYSIS_VERBS: readonly PlatformVerb[] = [
     name: 'analyses cancel',
     syntax: '<id>',
     description: 'stop an analysis that is queued or running',
-    run: async (context, [id]) =>
-      context.show(await context.call('POST /analyses/{id}/cancel', { id }), `analysis ${id}: cancelled`),
+    run: (context, [id]) => perform(context, api('POST /analyses/{id}/cancel', { id }), `analysis ${id}: cancelled`),
   },
   {
     name: 'analyses delete',
     syntax: '<id>',
     description: 'remove an analysis with its result',
-    run: async (context, [id]) =>
-      context.show(await context.call('DELETE /analyses/{id}', { id }), `analysis ${id}: deleted`),
+    run: (context, [id]) => perform(context, api('DELETE /analyses/{id}', { id }), `analysis ${id}: deleted`),
   },
 ];
 

@@ -11,7 +11,7 @@ import { sparingLarger } from '../dump/spare';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
 import { valuesOf } from '../verb';
-import { listing, type PlatformVerb } from './verb';
+import { listing, perform, type PlatformVerb } from './verb';
 
 const timeOrNull = (atMs: number | null): string | null => (atMs ? timeText(atMs) : null);
 
@@ -69,16 +69,12 @@ export const BACKUP_VERBS: readonly PlatformVerb[] = [
     options: [['--business <label>', 'the business that gets it (that of its cluster)']],
     async run(context, [path], options) {
       const ticket = await context.call('POST /backups/import', { business: valuesOf(options).business });
-      const file = await open(path).catch((error) => {
+      await using file = await open(path).catch((error) => {
         throw new Failure(EXIT.usage, `cannot read '${path}': ${systemReason(error)}`);
       });
-      try {
-        if ((await file.stat()).isDirectory()) throw new Failure(EXIT.usage, `'${path}' is a directory`);
-        const backup = (await json(await context.transfer(ticket.path, file.createReadStream()))) as { id: string };
-        context.show(backup, backup.id);
-      } finally {
-        await file.close();
-      }
+      if ((await file.stat()).isDirectory()) throw new Failure(EXIT.usage, `'${path}' is a directory`);
+      const backup = (await json(await context.transfer(ticket.path, file.createReadStream()))) as { id: string };
+      context.show(backup, backup.id);
     },
   },
   {
@@ -96,6 +92,6 @@ export const BACKUP_VERBS: readonly PlatformVerb[] = [
     name: 'clusters backups delete',
     syntax: '<backup>',
     description: 'delete a backup with its files',
-    run: async (context, [id]) => context.show(await context.call('DELETE /backups/{id}', { id }), 'done'),
+    run: (context, [id]) => perform(context, api('DELETE /backups/{id}', { id })),
   },
 ];

@@ -2,8 +2,9 @@
  * The verbs for the certificates of clusters with TLS.
  */
 import type { CertificatesDescription } from '../../../platform/admin';
+import { api } from '../../../platform/api';
 import { textOf } from '../present';
-import type { PlatformVerb } from './verb';
+import { perform, type PlatformVerb } from './verb';
 
 const FORMER_ADVICE = "Give all clients the output of 'certificates authority'; then use 'certificates retire'.";
 
@@ -42,8 +43,7 @@ export const CERTIFICATE_VERBS: readonly PlatformVerb[] = [
     name: 'certificates retire',
     syntax: '<cluster>',
     description: 'give up the former authorities; clients that trust only those can no longer connect',
-    run: async (context, [cluster]) =>
-      context.show(await context.call('POST /clusters/{cluster}/certificates/retire', { cluster }), 'done'),
+    run: (context, [cluster]) => perform(context, api('POST /clusters/{cluster}/certificates/retire', { cluster })),
   },
 ];
 

@@ -4,7 +4,7 @@ import { human } from '../../../parts/metrics';
 import { textOf } from '../present';
 import { valuesOf, type VerbOptions } from '../verb';
 import { planAndRun, PLANNING } from './tasks';
-import { listing, type AdminContext, type PlatformVerb } from './verb';
+import { listing, perform, type AdminContext, type PlatformVerb } from './verb';
 
 export const HOST_VERBS: readonly PlatformVerb[] = [
   {
@@ -68,7 +68,7 @@ export const HOST_VERBS: readonly PlatformVerb[] = [
     name: 'hosts remove',
     syntax: '<host>',
     description: 'forget an empty host, and refuse its agent',
-    run: async (context, [name]) => context.show(await context.call('DELETE /hosts/{host}', { host: name }), 'done'),
+    run: (context, [name]) => perform(context, api('DELETE /hosts/{host}', { host: name })),
   },
 ];
 

@@ -1,6 +1,6 @@
 import type { InputOf } from '../../../platform/admin';
 import { api } from '../../../platform/api';
-import { listing, type PlatformVerb } from './verb';
+import { listing, perform, type PlatformVerb } from './verb';
 
 type Choices = Omit<InputOf<'PUT /receivers/{name}'>, 'url'>;
 
@@ -47,16 +47,14 @@ export const RECEIVER_VERBS: readonly PlatformVerb[] = [
     name: 'receivers test',
     syntax: '<name>',
     description: 'send a test message',
-    async run(context, [name]) {
-      context.show(await context.call('POST /receivers/{name}/test', { name }), `${name} has accepted the message.`);
-    },
+    run: (context, [name]) =>
+      perform(context, api('POST /receivers/{name}/test', { name }), `${name} has accepted the message.`),
   },
   {
     name: 'receivers delete',
     syntax: '<name>',
     description: 'send no more alerts to a receiver',
-    async run(context, [name]) {
-      context.show(await context.call('DELETE /receivers/{name}', { name }), `Receiver ${name} is deleted.`);
-    },
+    run: (context, [name]) =>
+      perform(context, api('DELETE /receivers/{name}', { name }), `Receiver ${name} is deleted.`),
   },
 ];

@@ -3,7 +3,7 @@ import { api } from '../../../platform/api';
 import { bytesText } from '../../../parts/documents';
 import { valuesOf } from '../verb';
 import { FORMAT_OPTION, formatOf, printRoute } from './export';
-import { listing, type PlatformVerb } from './verb';
+import { listing, perform, type PlatformVerb } from './verb';
 
 export const REPORT_VERBS: readonly PlatformVerb[] = [
   {
@@ -48,9 +48,7 @@ export const REPORT_VERBS: readonly PlatformVerb[] = [
     name: 'reports delete',
     syntax: '<report>',
     description: 'delete a stored report',
-    async run(context, [id]) {
-      context.show(await context.call('DELETE /reports/{id}', { id }), `Report ${id} is deleted.`);
-    },
+    run: (context, [id]) => perform(context, api('DELETE /reports/{id}', { id }), `Report ${id} is deleted.`),
   },
 ];
 

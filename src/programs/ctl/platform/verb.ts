@@ -38,3 +38,8 @@ export async function listing<Item>(
   const items = await context.send(request);
   context.show(items, textOf(items.map(rowOf)));
 }
+
+/** Sends a change. Its answer is shown with --json, and otherwise the text. */
+export async function perform(context: AdminContext, request: ApiRequest, text = 'done'): Promise<void> {
+  context.show(await context.send(request), text);
+}
