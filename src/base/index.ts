@@ -92,7 +92,7 @@ export { readSecretFile, secret, withSecretFiles } from './settings/secrets';
 export { cutMessage, linesOf } from './settings/limits';
 export { readSettingsBytes, settingsFromDisk } from './settings/reader';
 export { rewriteSettingsFile, writeSettingsBytes } from './settings/rewrite';
-export { ASYNC_DISPOSE, disposable } from './disposable';
+export { ASYNC_DISPOSE, closing, disposable } from './disposable';
 export { backOffMs, jitterMs } from './back-off';
 export { appendTo, groupBy, sum } from './lists';
 export { collect, removeFileLater, replaceFile, replaceFileLater, type Pieces, type Saved } from './replace-file';

@@ -101,8 +101,7 @@ export class Store {
 
   private apply(changes: readonly Change[]): void {
     for (const [name, key, value] of changes) {
-      const rows = this.tables.get(name) ?? new Map<string, unknown>();
-      this.tables.set(name, rows);
+      const rows = this.tables.getOrInsertComputed(name, () => new Map());
       if (value === null) rows.delete(key);
       else rows.set(key, value);
     }

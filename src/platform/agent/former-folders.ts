@@ -84,14 +84,8 @@ export class FormerFolders {
     const all = this.list().map((folder) => {
       const sizes = this.sizesIn(folder.path);
       const hasData = sizes.some(([file, bytes]) => DATA_FILE.test(file) && bytes > 0);
-      const name = basename(folder.path);
-      if (!bornMs.has(name)) bornMs.set(name, nowMs);
-      return {
-        ...folder,
-        hasData,
-        ageMs: Math.floor(nowMs - bornMs.get(name)!),
-        bytes: sum(sizes, ([, bytes]) => bytes),
-      };
+      const ageMs = Math.floor(nowMs - bornMs.getOrInsert(basename(folder.path), nowMs));
+      return { ...folder, hasData, ageMs, bytes: sum(sizes, ([, bytes]) => bytes) };
     });
     const liveBytes = all.length === 0 ? 0 : this.liveBytesIn(join(directory, 'nodes'));
     const surplus = surplusOf(all, world.files, directory, liveBytes);

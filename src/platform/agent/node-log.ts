@@ -1,7 +1,7 @@
 /**
  * The log of a node: the file that its standard output and standard error are appended to.
  */
-import { KIB, MIB, type Files } from '../../base';
+import { closing, KIB, MIB, type Files } from '../../base';
 import { readEnd } from './state-files';
 
 const LOG_BYTES_MAX = 8 * MIB;
@@ -23,12 +23,8 @@ export function lastLines(files: Files, path: string, count: number): string {
 export function trimLog(files: Files, path: string): void {
   if ((files.size(path) ?? 0) <= LOG_BYTES_MAX) return;
   const kept = wholeLines(files, path, KEPT_BYTES);
-  const file = files.create(path);
-  try {
-    file.write(kept, 0, kept.length);
-  } finally {
-    file.close();
-  }
+  using file = closing(files.create(path));
+  file.write(kept, 0, kept.length);
 }
 
 /** Returns in one line what a process has written after `offset`, apart from routine messages. */

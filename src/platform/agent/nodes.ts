@@ -123,9 +123,7 @@ export class Nodes implements NodeHost {
 
   private nodeFor(spec: NodeSpec): SupervisedNode {
     this.installation.check(spec);
-    const node = this.byId.get(spec.id) ?? SupervisedNode.create(this, spec);
-    this.byId.set(spec.id, node);
-    return node;
+    return this.byId.getOrInsertComputed(spec.id, () => SupervisedNode.create(this, spec));
   }
 
   private repairBackends(node: SupervisedNode): void {

@@ -205,8 +205,8 @@ export class SupervisedNode {
       const password = settingOf(spec, 'requirepass');
       const run = { command, pid: 0, start: '', password, isUp: false, runId: '', mustEnd: false, signalledAtMs: 0 };
       this.store({ run, restarts: restarts + Number(hasCrashed), hasCrashed: false });
-      let exited!: (status: ExitStatus) => void;
-      this.exitStatus = new Promise((resolve) => (exited = resolve));
+      const { promise, resolve: exited } = Promise.withResolvers<ExitStatus>();
+      this.exitStatus = promise;
       void this.exitStatus.then(() => this.current?.check());
       Object.assign(run, await startDetached(command, this.directory, this.logPath, exited));
       this.world.log('notice', `Node ${spec.id} is started with pid ${run.pid}`);

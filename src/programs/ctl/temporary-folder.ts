@@ -18,7 +18,7 @@ export function makeTemporaryFolder(purpose: 'mirror' | 'restore'): string {
 }
 
 /** A restore unpacks a copy of all data into this folder, so Ctrl-C must not leave it behind. */
-export function makeRestoreFolder(): { path: string; remove: () => void } {
+export function makeRestoreFolder(): { path: string } & Disposable {
   const path = makeTemporaryFolder('restore');
   const remove = (): void => {
     for (const signal of SIGNALS) process.off(signal, interrupted);
@@ -31,5 +31,5 @@ export function makeRestoreFolder(): { path: string; remove: () => void } {
   };
   // As the first process of a container, cachectl has handlers that exit at once.
   for (const signal of SIGNALS) process.prependListener(signal, interrupted);
-  return { path, remove };
+  return { path, [Symbol.dispose]: remove };
 }

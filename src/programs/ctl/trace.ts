@@ -19,8 +19,8 @@ export function withSourceLines(text: string): string {
     const table = tables.get(extension)!;
     // The application may have a file with the name of an entry point. The name of a chunk has a hash of its code.
     if (!Object.hasOwn(table, name) || !/slotcache|-[A-Z\d]{8}\./.test(place)) return place;
-    if (!maps.has(name)) maps.set(name, new SourceMap(table[name]));
-    const entry: Partial<SourceMapping> = maps.get(name)!.findEntry(Number(line) - 1, Number(column) - 1);
+    const map = maps.getOrInsertComputed(name, () => new SourceMap(table[name]));
+    const entry: Partial<SourceMapping> = map.findEntry(Number(line) - 1, Number(column) - 1);
     if (!entry.originalSource) return place;
     count++;
     return `${entry.originalSource}:${entry.originalLine! + 1}`;

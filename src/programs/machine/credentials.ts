@@ -51,9 +51,8 @@ function tooShort(path: string, charsMin: number): string {
 const derived = new Map<string, Buffer>();
 
 function derive(key: string, label: string): Buffer {
-  const name = `${label} ${key}`;
-  if (!derived.has(name)) derived.set(name, createHmac('sha256', Buffer.from(key, 'hex')).update(label).digest());
-  return derived.get(name)!;
+  const compute = () => createHmac('sha256', Buffer.from(key, 'hex')).update(label).digest();
+  return derived.getOrInsertComputed(`${label} ${key}`, compute);
 }
 
 /** A name for a key that reveals nothing of it. */

@@ -193,14 +193,10 @@ async function ownName(
 
 /** Each name is looked up once, because a slow resolver would delay the start each time. */
 function addressesOf(name: string): Promise<string[]> {
-  const found =
-    LOOKUPS.get(name) ??
-    lookup(name, { all: true, family: 4 }).then(
-      (all) => all.map(({ address }) => address),
-      () => [],
-    );
-  LOOKUPS.set(name, found);
-  return found;
+  return LOOKUPS.getOrInsertComputed(name, async () => {
+    const all = await lookup(name, { all: true, family: 4 }).catch(() => []);
+    return all.map(({ address }) => address);
+  });
 }
 
 async function localAddressOf(name: string): Promise<string | null> {

@@ -119,10 +119,7 @@ export class Announcer {
   private noteDeletion(cluster: string): boolean {
     const { store } = this.platform;
     const last = store.get(ANNOUNCEMENTS, cluster)?.message;
-    const task = store
-      .all(TASKS)
-      .filter((each) => each.cluster === cluster)
-      .at(-1);
+    const task = store.all(TASKS).findLast((each) => each.cluster === cluster);
     const isDeleted = task?.state === 'succeeded' && store.get(PLANS, task.id)!.kind === 'delete';
     if (last === undefined || (last.addresses.length > 0 && !isDeleted)) return false;
     this.update({ cluster, business: last.business, dnsName: null, addresses: [] });
@@ -136,10 +133,10 @@ export class Announcer {
     const taskId = this.taskOf(cluster.spec.name);
     if (taskId === null) return { spec: cluster.spec, nodes };
     const { before, steps } = store.get(PLANS, taskId)!;
-    const lastFinal = store
-      .get(TASKS, taskId)!
-      .steps.map(({ reversibility, state }) => reversibility === 'final' && state !== 'pending')
-      .lastIndexOf(true);
+    const { steps: progress } = store.get(TASKS, taskId)!;
+    const lastFinal = progress.findLastIndex(
+      ({ reversibility, state }) => reversibility === 'final' && state !== 'pending',
+    );
     const revocable = steps.slice(lastFinal + 1).flatMap((step) => (step.does === 'start' ? step.nodes : []));
     return (
       before && { spec: before, nodes: nodes.filter(({ id, kind }) => kind === 'proxy' || !revocable.includes(id)) }

@@ -9,17 +9,15 @@ export function ruleFile(): string {
 }
 
 export function ruleFileOf(rules: readonly Rule[]): string {
-  const groups = [...new Set(rules.map(({ group }) => group))].map((group) => ({
+  const groups = [...Map.groupBy(rules, ({ group }) => group)].map(([group, own]) => ({
     name: `slotcache-${group}`,
-    rules: rules
-      .filter((rule) => rule.group === group)
-      .map((rule) => ({
-        alert: rule.name,
-        expr: rule.expr,
-        for: rule.for,
-        labels: { severity: rule.severity },
-        annotations: { summary: summaryOf(rule, (label) => `{{ $labels.${label} }}`) },
-      })),
+    rules: own.map((rule) => ({
+      alert: rule.name,
+      expr: rule.expr,
+      for: rule.for,
+      labels: { severity: rule.severity },
+      annotations: { summary: summaryOf(rule, (label) => `{{ $labels.${label} }}`) },
+    })),
   }));
   return stringify({ groups }, { lineWidth: 0 });
 }

@@ -50,10 +50,8 @@ export class SeriesStore {
   private nowMs = 0;
 
   constructor(selectors: readonly Selector[]) {
-    for (const selector of selectors) {
-      if (!this.families.has(selector.name)) this.families.set(selector.name, { selectors: [], series: new Map() });
-      this.families.get(selector.name)!.selectors.push(selector);
-    }
+    for (const selector of selectors)
+      this.families.getOrInsert(selector.name, { selectors: [], series: new Map() }).selectors.push(selector);
   }
 
   wants(name: string): boolean {

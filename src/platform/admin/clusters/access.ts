@@ -57,7 +57,6 @@ export function sourceOf(access: Access): Access & { readonly tls: TlsContext | 
 function tlsOf({ authority, checksHost }: Access): TlsContext | null {
   if (authority === null) return null;
   if (contexts.size >= CONTEXTS_MAX) contexts.clear();
-  const secureContext = contexts.get(authority) ?? createSecureContext({ ca: authority });
-  contexts.set(authority, secureContext);
+  const secureContext = contexts.getOrInsertComputed(authority, (ca) => createSecureContext({ ca }));
   return { secureContext, ...(checksHost && { naming: () => ({ checkServerIdentity }) }) };
 }

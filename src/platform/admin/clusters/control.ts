@@ -1,10 +1,9 @@
 /**
  * Commands from cache-admin to the nodes of a cluster. Each call has a connection of its own.
  */
-import { within, type Timers } from '../../../base';
-import { Caller, ConfigClient, plainOf, type ConnectOptions } from '../../../operations';
+import { closing, within, type Timers } from '../../../base';
+import { Caller, ConfigClient, plainOf } from '../../../operations';
 import { infoField } from '../../../parts/metrics';
-import type { Client } from '../../../net';
 import type { CommandArgument } from '../../../resp';
 import { type ClusterView, SLOT_COUNT, slotsText } from '../../../slots';
 import { accessOf, connectWith, sourceOf } from './access';
@@ -39,19 +38,10 @@ export class Control extends ConfigClient {
     });
   }
 
-  /** Opens a connection in RESP3, logged in. The caller closes it. */
-  connect(node: NodeRecord, options?: ConnectOptions): Promise<Client> {
-    return connectWith(this.timers, accessOf(this.cluster, node), options);
-  }
-
   /** Sends a command to one node. Maps in the reply become objects. */
   async ask<Answer>(node: NodeRecord, words: readonly CommandArgument[], limitMs = READ_MS_MAX): Promise<Answer> {
-    const client = await this.connect(node);
-    try {
-      return plainOf(await within(this.timers, limitMs, node.id, client.command(...words))) as Answer;
-    } finally {
-      void client.close();
-    }
+    using client = closing(await connectWith(this.timers, accessOf(this.cluster, node)));
+    return plainOf(await within(this.timers, limitMs, node.id, client.command(...words))) as Answer;
   }
 
   /** The memory of a data node that counts against `maxmemory`. */

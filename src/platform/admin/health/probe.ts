@@ -6,7 +6,7 @@
  * memory), but creates no key and is neither a hit nor a miss. So it leaves nothing behind, whenever the admin ends. The
  * names of the keys are new each time, so that none looks hot.
  */
-import { CacheError, MINUTE_MS, within, type World } from '../../../base';
+import { CacheError, closing, MINUTE_MS, within, type World } from '../../../base';
 import type { CommandArgument } from '../../../resp';
 import type { ClusterView } from '../../../slots';
 import { accessOf, applicationAccessOf, connectWith, type Access } from '../clusters/access';
@@ -107,13 +107,9 @@ export class Probe {
   /** Logs in, and resolves with the error replies to the commands. */
   private async send(access: Access, commands: CommandArgument[][]): Promise<CacheError[]> {
     const { timers } = this.world;
-    const client = await connectWith(timers, access, { limitMs: ANSWER_MS_MAX, protocol: 2 });
-    try {
-      const replies = await within(timers, ANSWER_MS_MAX, 'a group', client.pipeline(commands));
-      return replies.filter((reply) => reply instanceof CacheError);
-    } finally {
-      void client.close();
-    }
+    using client = closing(await connectWith(timers, access, { limitMs: ANSWER_MS_MAX, protocol: 2 }));
+    const replies = await within(timers, ANSWER_MS_MAX, 'a group', client.pipeline(commands));
+    return replies.filter((reply) => reply instanceof CacheError);
   }
 }
 

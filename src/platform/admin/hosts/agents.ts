@@ -169,8 +169,6 @@ export class Agents {
   }
 
   private channelOf(host: string): Channel {
-    const channel = this.channels.get(host) ?? { poll: null, polledMs: this.startedMs, wake: null, pending: new Map() };
-    this.channels.set(host, channel);
-    return channel;
+    return this.channels.getOrInsert(host, { poll: null, polledMs: this.startedMs, wake: null, pending: new Map() });
   }
 }

@@ -85,11 +85,10 @@ function occupancyOf(clusters: readonly Placed[]) {
   const ports = new Map<string, Set<number>>();
   for (const { nodes, spec } of clusters) {
     for (const node of nodes) {
-      const load = loads.get(node.host) ?? { chargedBytes: 0, nodes: [] };
+      const load = loads.getOrInsert(node.host, { chargedBytes: 0, nodes: [] });
       load.chargedBytes += chargeOf(spec, node.kind);
       load.nodes.push({ ...node, cluster: spec.name });
-      loads.set(node.host, load);
-      ports.set(node.address, (ports.get(node.address) ?? new Set<number>()).add(node.port));
+      ports.getOrInsert(node.address, new Set()).add(node.port);
     }
   }
   return { loads, ports };

@@ -4,7 +4,7 @@
  * They go through a proxy, so they see what the application sees during a failover, a move of slots or an import. All are
  * POST, which keeps names out of the logs of reverse proxies. The audit log gets their whole input, which never has a value.
  */
-import { within, type World } from '../../../base';
+import { closing, within, type World } from '../../../base';
 import type { Client } from '../../../net';
 import { Problem } from '../../../operations';
 import type { Call, Handlers } from '../api/routes';
@@ -25,14 +25,10 @@ const audited = (input: object): object => input;
 
 export function keyHandlers({ clock, timers }: World, nodesFor: NodesOf) {
   async function atProxy<Answer>(nodes: Nodes, work: (client: Client) => Promise<Answer>): Promise<Answer> {
-    const client = await nodes.connectToProxy();
-    try {
-      // With `read-from nearest`, a replica could still show a key that was just deleted.
-      const working = client.command('READWRITE').then(() => work(client));
-      return await within(timers, REQUEST_MS_MAX, 'the proxy', working);
-    } finally {
-      void client.close();
-    }
+    using client = closing(await nodes.connectToProxy());
+    // With `read-from nearest`, a replica could still show a key that was just deleted.
+    const working = client.command('READWRITE').then(() => work(client));
+    return await within(timers, REQUEST_MS_MAX, 'the proxy', working);
   }
 
   /** `work` resolves with null if the key does not exist. */

@@ -55,10 +55,9 @@ export function orphansOf(platform: Platform): Orphan[] {
     for (const name of new Set([...strangers.keys(), ...copies.map(({ cluster }) => cluster)])) {
       const isManaged = store.get(CLUSTERS, name) !== undefined;
       if (isManaged && !strangers.has(name)) continue;
-      const orphan = orphans.get(`${business}/${name}`) ?? { name, business, hosts: [], nodes: [], isManaged };
+      const orphan = orphans.getOrInsert(`${business}/${name}`, { name, business, hosts: [], nodes: [], isManaged });
       orphan.hosts.push(host);
       orphan.nodes.push(...(strangers.get(name) ?? []));
-      orphans.set(`${business}/${name}`, orphan);
     }
   }
   return [...orphans.values()];

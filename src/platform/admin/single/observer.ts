@@ -258,10 +258,8 @@ export class Observer {
 
   /** Connections last from round to round, because a handshake of TLS costs a node more than INFO. */
   private callerOf(id: string, servers: SingleReach['configs'], timeoutMs: number): Caller {
-    const caller =
-      this.callers.get(id) ?? new Caller({ timers: this.world.timers, servers, timeoutMs, asksOnce: true });
-    this.callers.set(id, caller);
-    return caller;
+    const { timers } = this.world;
+    return this.callers.getOrInsertComputed(id, () => new Caller({ timers, servers, timeoutMs, asksOnce: true }));
   }
 
   private disconnect(id: string): void {

@@ -62,9 +62,8 @@ export function trafficHandlers({ clock }: World, nodesFor: NodesOf, taskOf: (cl
     const nodes = nodesFor(call);
     // A new cluster may have the name of a deleted one.
     const identity = `${nodes.cluster.spec.name} ${nodes.cluster.createdAtMs}`;
-    const watches = watched.get(identity) ?? new Watches();
+    const watches = watched.getOrInsertComputed(identity, () => new Watches());
     watches.usedMs = clock.monotonicMs();
-    watched.set(identity, watches);
     for (const [each, { usedMs }] of watched) if (watches.usedMs - usedMs > DAY_MS) watched.delete(each);
     return answers.get(`${identity} ${question}`, () => make(nodes, watches));
   }

@@ -5,6 +5,7 @@
 import { closeSync, openSync } from 'node:fs';
 import { connect } from 'node:net';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { CacheError, type World } from '../../../base';
 import type { Backend, NodeSpec } from '../protocol';
 
@@ -45,10 +46,8 @@ export async function ask({ world, directory }: BalancerNode, line: string): Pro
     socket.destroy(new CacheError('TIMEOUT', 'the load balancer did not answer in time')),
   );
   try {
-    socket.setEncoding('utf8').write(`${line}\n`);
-    let answer = '';
-    for await (const text of socket) answer += text as string;
-    return answer.trim();
+    socket.write(`${line}\n`);
+    return (await text(socket)).trim();
   } finally {
     cancel();
     if (descriptor !== null) closeSync(descriptor);

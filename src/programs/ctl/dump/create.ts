@@ -81,20 +81,16 @@ async function openPast(context: VerbContext, members: HistoryContext, options: 
   let keys = 0;
   const view = (await members.control?.view()) ?? null;
   async function* snapshots(): AsyncIterable<{ member: string; pieces: Pieces }> {
-    const folder = makeRestoreFolder();
-    try {
-      const { second, sources } = await pastOf(members, String(options.at), folder.path);
-      context.say(`reading the keys of ${secondText(second)}`);
-      const how = { ...rebuildOptions(options, folder.path), compresses: true };
-      for await (const source of sources) {
-        for await (const { keyspace, path } of rebuild(members, source, how)) {
-          for (const { size } of keyspace.usedDatabases()) keys += size;
-          yield { member: source.name, pieces: createReadStream(path) };
-          rmSync(path);
-        }
+    using folder = makeRestoreFolder();
+    const { second, sources } = await pastOf(members, String(options.at), folder.path);
+    context.say(`reading the keys of ${secondText(second)}`);
+    const how = { ...rebuildOptions(options, folder.path), compresses: true };
+    for await (const source of sources) {
+      for await (const { keyspace, path } of rebuild(members, source, how)) {
+        for (const { size } of keyspace.usedDatabases()) keys += size;
+        yield { member: source.name, pieces: createReadStream(path) };
+        rmSync(path);
       }
-    } finally {
-      folder.remove();
     }
   }
   return { pieces: dumpOf({ snapshots: snapshots(), view }, () => undefined), keys: () => keys };

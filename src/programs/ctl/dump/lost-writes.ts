@@ -11,7 +11,7 @@
  * A transaction runs whole or not at all. A server without keys gets all commands, so that an operator can look at them.
  */
 import { basename } from 'node:path';
-import { CacheError, MINUTE_MS, sum, within, type World } from '../../../base';
+import { CacheError, closing, MINUTE_MS, sum, within, type World } from '../../../base';
 import { commands, findKeys, KeyPositions, resolve } from '../../../commands';
 import type { Client } from '../../../net';
 import { UNACKNOWLEDGED } from '../../../nodes/server';
@@ -134,8 +134,8 @@ async function doubtfulKeys(world: World, path: string, sender: Sender): Promise
     const isSafe = setsState(unit);
     for (const key of unit.keys) {
       if (!isSafe) doubtful.add(key);
-      if (!companions.has(key)) companions.set(key, []);
-      if (unit.keys.length > 1) companions.get(key)!.push(unit.keys);
+      const together = companions.getOrInsert(key, []);
+      if (unit.keys.length > 1) together.push(unit.keys);
     }
   }
   for (const key of companions.keys()) {
@@ -202,28 +202,24 @@ function* unitsOf({ files }: World, path: string): Iterable<Unit> {
   const positions = new KeyPositions();
   let database = 0;
   let transaction: Unit | null = null;
-  const file = files.open(path);
+  using file = closing(files.open(path));
   const options = { path, from: 0, mayBeCut: false, limits: STREAM_LIMITS };
-  try {
-    const loader = new AofLoader(file, options, (command) => {
-      const { argc, buffer, ends, starts } = command;
-      const words = Array.from({ length: argc }, (_, i) => Buffer.from(buffer.subarray(starts[i], ends[i])));
-      const name = nameOf(words);
-      if (name === 'SELECT') database = Number(String(words[1]));
-      if (name === 'SELECT' && transaction === null) return;
-      const unit = transaction ?? { commands: [], keys: [], database, lastDatabase: database };
-      unit.commands.push(words);
-      unit.lastDatabase = database;
-      const spec = resolve(commands, command);
-      const count = spec !== null && argc >= spec.argcMin ? findKeys(spec, command, positions) : 0;
-      for (let i = 0; i < count; i++) unit.keys.push(`${database} ${words[positions.positions[i]].toString('latin1')}`);
-      const isOpen = transaction === null ? name === 'MULTI' : name !== 'EXEC';
-      transaction = isOpen ? unit : null;
-      if (!isOpen) ready.push(unit);
-    });
-    while (!loader.step(() => ready.length > 0)) yield* ready.splice(0);
-    yield* ready;
-  } finally {
-    file.close();
-  }
+  const loader = new AofLoader(file, options, (command) => {
+    const { argc, buffer, ends, starts } = command;
+    const words = Array.from({ length: argc }, (_, i) => Buffer.from(buffer.subarray(starts[i], ends[i])));
+    const name = nameOf(words);
+    if (name === 'SELECT') database = Number(String(words[1]));
+    if (name === 'SELECT' && transaction === null) return;
+    const unit = transaction ?? { commands: [], keys: [], database, lastDatabase: database };
+    unit.commands.push(words);
+    unit.lastDatabase = database;
+    const spec = resolve(commands, command);
+    const count = spec !== null && argc >= spec.argcMin ? findKeys(spec, command, positions) : 0;
+    for (let i = 0; i < count; i++) unit.keys.push(`${database} ${words[positions.positions[i]].toString('latin1')}`);
+    const isOpen = transaction === null ? name === 'MULTI' : name !== 'EXEC';
+    transaction = isOpen ? unit : null;
+    if (!isOpen) ready.push(unit);
+  });
+  while (!loader.step(() => ready.length > 0)) yield* ready.splice(0);
+  yield* ready;
 }

@@ -79,31 +79,26 @@ export async function restoreFiles(
       EXIT.refused,
       `the latest backup ${inputs[0].doubt}. To let it replace the present keys, name it in place of 'latest': ${inputs[0].name}`,
     );
-  const folder = makeRestoreFolder();
-  try {
-    const { files, layout, setup } = await unpackInto(world, folder.path, inputs, options.skipUnknownKeys === true);
-    if (isFilled && flushes && options.force !== true) refuseFlush(target, paths, files);
-    const withSettings = options.withSettings === true;
-    if (withSettings && (setup === null || target.control === null))
-      throw new Failure(
-        EXIT.usage,
-        '--with-settings needs a cluster, and a dump that has settings; nothing was restored',
-      );
-    // An application may have begun to write while the backup was unpacked.
-    if (withSettings) await restoreLayout(context.control, layout, await hasKeys(target));
-    const refused = withSettings ? await restoreSettings(context.control, setup!) : [];
-    if (options.force !== true)
-      refuseShortage(target, await findShortage(target, files, flushes), !paths.some(isFolder));
-    const load = (): Promise<number> => loadAll(target, files);
-    const restored = await restore(target, { layout, load, flushes, isForced: options.force === true });
-    if (withSettings) await restoreUsers(context, setup!);
-    else if (options.backup !== undefined) context.say('users and settings stay as they are; see --with-settings');
-    const more = withSettings ? ', with users and settings' : '';
-    showOutcome(context, restored, `restored ${countText(restored.keys)} keys${more}`, options);
-    if (refused.length > 0) throw new Failure(EXIT.refused, ['these settings were left out:', ...refused].join('\n  '));
-  } finally {
-    folder.remove();
-  }
+  using folder = makeRestoreFolder();
+  const { files, layout, setup } = await unpackInto(world, folder.path, inputs, options.skipUnknownKeys === true);
+  if (isFilled && flushes && options.force !== true) refuseFlush(target, paths, files);
+  const withSettings = options.withSettings === true;
+  if (withSettings && (setup === null || target.control === null))
+    throw new Failure(
+      EXIT.usage,
+      '--with-settings needs a cluster, and a dump that has settings; nothing was restored',
+    );
+  // An application may have begun to write while the backup was unpacked.
+  if (withSettings) await restoreLayout(context.control, layout, await hasKeys(target));
+  const refused = withSettings ? await restoreSettings(context.control, setup!) : [];
+  if (options.force !== true) refuseShortage(target, await findShortage(target, files, flushes), !paths.some(isFolder));
+  const load = (): Promise<number> => loadAll(target, files);
+  const restored = await restore(target, { layout, load, flushes, isForced: options.force === true });
+  if (withSettings) await restoreUsers(context, setup!);
+  else if (options.backup !== undefined) context.say('users and settings stay as they are; see --with-settings');
+  const more = withSettings ? ', with users and settings' : '';
+  showOutcome(context, restored, `restored ${countText(restored.keys)} keys${more}`, options);
+  if (refused.length > 0) throw new Failure(EXIT.refused, ['these settings were left out:', ...refused].join('\n  '));
 }
 
 /** With `--at` or `--match`, a restore shows first what it would do. */
@@ -121,46 +116,42 @@ async function restoreChosen(context: VerbContext, paths: readonly string[], opt
   const inputs = at === undefined ? await inputsOf(context, paths, options) : [];
   const target = await targetOf(context, options);
   await hasKeys(target).catch(askForPassword(options, 'the proxy', '--proxy-password-file'));
-  const folder = makeRestoreFolder();
-  try {
-    const unpacked = await unpackInto(target.world, folder.path, inputs, options.skipUnknownKeys === true);
-    const past =
-      at === undefined
-        ? null
-        : await pastOf(await membersOf(context, options), at, folder.path).catch(
-            askForPassword(options, 'the data nodes', '--server-password-file'),
-          );
-    const origin = past === null ? inputs.map(({ name }) => name).join(' ') : secondText(past.second);
-    const sources =
-      past?.sources ??
-      unpacked.files.map(({ path, skipsUnknownKeys }) => ({
-        name: origin,
-        base: path,
-        logs: [],
-        owns: null,
-        skipsUnknownKeys,
-      }));
-    const prepared = await prepareUndo(target, sources, {
-      ...rebuildOptions(options, folder.path),
-      flushes: options.flush === true,
-      isForced: options.force === true,
-    });
-    context.say([`back to ${origin}:`, ...prepared.lines].join('\n  '));
-    refuseShortage(target, prepared.shortage, false);
-    await context.confirm(options, {
-      question: 'Restore them?',
-      yesDoes: 'restores them',
-      declined: 'nothing was restored',
-    });
-    const undo =
-      past === null && !(await keepsHistory(target)) ? null : await awaitUndoPoint(target, past?.aheadMs ?? 0, options);
-    if (undo !== null) context.say(`to undo this restore: ${undo}`);
-    const restored = await prepared.run(past === null ? unpacked.layout : undefined);
-    const outcome = { ...restored, ...prepared.counts, undo };
-    showOutcome(context, outcome, `restored ${countText(restored.keys)} keys`, options);
-  } finally {
-    folder.remove();
-  }
+  using folder = makeRestoreFolder();
+  const unpacked = await unpackInto(target.world, folder.path, inputs, options.skipUnknownKeys === true);
+  const past =
+    at === undefined
+      ? null
+      : await pastOf(await membersOf(context, options), at, folder.path).catch(
+          askForPassword(options, 'the data nodes', '--server-password-file'),
+        );
+  const origin = past === null ? inputs.map(({ name }) => name).join(' ') : secondText(past.second);
+  const sources =
+    past?.sources ??
+    unpacked.files.map(({ path, skipsUnknownKeys }) => ({
+      name: origin,
+      base: path,
+      logs: [],
+      owns: null,
+      skipsUnknownKeys,
+    }));
+  const prepared = await prepareUndo(target, sources, {
+    ...rebuildOptions(options, folder.path),
+    flushes: options.flush === true,
+    isForced: options.force === true,
+  });
+  context.say([`back to ${origin}:`, ...prepared.lines].join('\n  '));
+  refuseShortage(target, prepared.shortage, false);
+  await context.confirm(options, {
+    question: 'Restore them?',
+    yesDoes: 'restores them',
+    declined: 'nothing was restored',
+  });
+  const undo =
+    past === null && !(await keepsHistory(target)) ? null : await awaitUndoPoint(target, past?.aheadMs ?? 0, options);
+  if (undo !== null) context.say(`to undo this restore: ${undo}`);
+  const restored = await prepared.run(past === null ? unpacked.layout : undefined);
+  const outcome = { ...restored, ...prepared.counts, undo };
+  showOutcome(context, outcome, `restored ${countText(restored.keys)} keys`, options);
 }
 
 /** @param mayFlush whether the input is a whole backup, so that `--flush` is a remedy */
