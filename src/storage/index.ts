@@ -112,6 +112,7 @@ export { SnapshotWalk } from './snapshot/walk';
 export { KEEP_EXPIRY, Strings } from './strings';
 export { compareBytes } from './structures/members';
 export { LOOKAHEAD_MAX } from './tables/lookahead';
+export { HASH_LIMIT } from './tables/tables';
 export type { Packing, ValueType } from './value-type';
 export { Ghosts } from './victims/ghosts';
 export {

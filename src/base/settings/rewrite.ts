@@ -29,6 +29,7 @@ import {
 } from 'node:fs';
 import { dirname } from 'node:path';
 import { asBuffer } from '../bytes';
+import { appendTo } from '../lists';
 import { splitArguments } from '../quoting';
 import { FILE_BYTES_MAX, linesOf, ListWords } from './limits';
 import { readSettingsBytes } from './reader';
@@ -129,10 +130,7 @@ function lineNumbersBySetting<Table extends SettingsTable>(
     const words = line === null || line.trimStart().startsWith('#') ? null : splitArguments(Buffer.from(line));
     if (words === null || words.length === 0) return;
     const name = settings.canonicalName(words[0].toString());
-    if (name === null) return;
-    const known = lineNumbers.get(name);
-    if (known === undefined) lineNumbers.set(name, [index]);
-    else known.push(index);
+    if (name !== null) appendTo(lineNumbers, name, index);
   });
   return lineNumbers;
 }
@@ -193,19 +191,14 @@ function removeQuietly(path: string): void {
 }
 
 function syncDirectory(path: string): void {
-  let directory: number;
+  let directory: number | undefined;
   try {
     directory = openSync(path, 'r');
-  } catch (error) {
-    if (CANNOT_SYNC_DIRECTORY.has(codeOf(error) ?? '')) return;
-    throw error;
-  }
-  try {
     fsyncSync(directory);
   } catch (error) {
     if (!CANNOT_SYNC_DIRECTORY.has(codeOf(error) ?? '')) throw error;
   } finally {
-    closeSync(directory);
+    if (directory !== undefined) closeSync(directory);
   }
 }
 

@@ -190,13 +190,12 @@ export class Settings<Table extends SettingsTable = SettingsTable> {
   assign(input: SettingsInput<Table>): void {
     for (const [name, value] of Object.entries(input)) {
       if (value === undefined) continue;
-      const entry = this.find(name);
-      if (entry === undefined) throw new CacheError('BAD_SETTING', `there is no setting '${name}'`);
+      const entry = this.entry(name);
       const isText = typeof (Array.isArray(value) ? value[0] : value) === 'string';
       const shown = isText ? [value].flat().join(' ') : entry.setting.format(value);
       let parsed = parseTyped(entry.setting, wordsOf(entry, shown), this.store[entry.name], false);
       // A list has the words of one line, or else several lines of a setting that a file may repeat, such as `user`.
-      if (parsed instanceof Refusal && entry.setting.lines !== undefined && areLines(value))
+      if (parsed instanceof Refusal && areLines(value))
         parsed = value.reduce<unknown>(
           (before, line, i) =>
             before instanceof Refusal ? before : parseTyped(entry.setting, wordsOf(entry, line), before, i > 0),

@@ -6,11 +6,12 @@
  * while they open it. On Linux, an addon makes the call.
  */
 import { spawnSync } from 'node:child_process';
-import { closeSync, constants, fstatSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs';
+import { closeSync, constants, fstatSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { constants as osConstants } from 'node:os';
 import { join } from 'node:path';
 import { getSystemErrorName } from 'node:util';
 import { openAddon } from './addon';
+import { systemFile } from './cgroup';
 import { packagePath } from './package-path';
 
 interface LockAddon {
@@ -85,19 +86,12 @@ function isUsedByFormerVersion(directory: string): boolean {
   for (const name of readdirSync(directory)) {
     const [, id, boot, start] = /^slotcache\.lock\.(\d+)\.([0-9a-f-]+)-(\d+)$/.exec(name) ?? [];
     if (id === undefined) continue;
-    const [state, ...fields] = textOf(`/proc/${id}/stat`)
+    const [state, ...fields] = systemFile(`/proc/${id}/stat`)
       .replace(/^.*\) /s, '')
       .split(' ');
-    if (state !== 'Z' && fields[18] === start && textOf('/proc/sys/kernel/random/boot_id').trim() === boot) return true;
+    if (state !== 'Z' && fields[18] === start && systemFile('/proc/sys/kernel/random/boot_id').trim() === boot)
+      return true;
     rmSync(join(directory, name), { force: true });
   }
   return false;
-}
-
-function textOf(path: string): string {
-  try {
-    return readFileSync(path, 'latin1');
-  } catch {
-    return '';
-  }
 }

@@ -67,7 +67,6 @@ import { FixedModes } from './routing/fixed-modes';
 import { Route } from './routing/route';
 import { Siblings, SIBLINGS_EVERY_MS } from './routing/siblings';
 import { AbandonedConnections } from './servers/abandoned';
-import type { Backend } from './servers/backend';
 import { SCRIPTS_TRUSTED } from './servers/caller';
 import { Backends } from './servers/backends';
 import { Delays } from './servers/delays';
@@ -423,10 +422,6 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
   resumeParked(): void {
     this.retries.review();
     this.turn.join(this.parkedSessions);
-  }
-
-  backendClosed(backend: Backend): void {
-    this.backends.forget(backend);
   }
 
   // ── clients ──────────────────────────────────────────────────────────────────────────────────────────────────

@@ -26,7 +26,6 @@ export {
   NOT_A_FLOAT,
   NOT_POSITIVE,
   NUMKEYS_NOT_POSITIVE,
-  OUT_OF_RANGE,
   WOULD_OVERFLOW,
   WRONG_TYPE,
 } from './error-replies';

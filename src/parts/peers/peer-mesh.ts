@@ -291,10 +291,8 @@ export class PeerMesh implements PeerNetwork, LinkOwner {
     if (this.isClosed || !(this.isGuarded || connection.isLocal)) {
       link.refuse(UNGUARDED);
     } else if (this.unproven.size > UNPROVEN_MAX) {
-      for (const oldest of this.unproven) {
-        oldest.refuse('too many connections are unauthenticated');
-        break;
-      }
+      const [oldest] = this.unproven;
+      oldest.refuse('too many connections are unauthenticated');
     }
     return link;
   }

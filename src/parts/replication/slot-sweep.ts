@@ -6,12 +6,10 @@
  * and clients that watch the key and running walks notice the change. The caller must ensure that no client writes to
  * these slots meanwhile.
  */
-import type { Address, Database, Keyspace } from '../../storage';
+import { HASH_LIMIT, type Address, type Database, type Keyspace } from '../../storage';
 
 /** Keys that are deleted between two checks of the time. */
 const KEYS_AT_ONCE = 64;
-/** All hashes are below this number. */
-const HASH_LIMIT = 2 ** 32;
 
 export class SlotSweep {
   /** Keys that were deleted. */

@@ -113,19 +113,10 @@ export interface ServerCredentials {
   readonly login: readonly (readonly string[])[];
 }
 
-/** The password of the cluster is never sent to an external server. */
-export function credentialsOf(
-  values: Omit<SettingsValues<ReturnType<typeof serverAccessSettings>>, `tls-dualwrite-${string}`>,
-  isExternal: boolean,
-): ServerCredentials {
-  const prefix = isExternal ? 'dualwrite' : 'server';
-  const [user, password] = [values[`${prefix}-username`], values[`${prefix}-password`]];
-  return {
-    user,
-    password,
-    login: loginWith(user, password),
-    usesTls: values[isExternal ? 'tls-dualwrite' : 'tls-servers'],
-  };
+/** How to log in at the servers of the cluster. An external server never gets these: its `Endpoint` has others. */
+export function credentialsOf(values: SettingsValues<ReturnType<typeof serverAccessSettings>>): ServerCredentials {
+  const { 'server-username': user, 'server-password': password, 'tls-servers': usesTls } = values;
+  return { user, password, login: loginWith(user, password), usesTls };
 }
 
 export function loginWith(user: string, password: string): ServerCredentials['login'] {

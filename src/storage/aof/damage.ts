@@ -18,7 +18,7 @@
  * also depends on the offset. A client that stores such text on purpose causes many CRC computations. Their
  * number is limited. When the limit is reached, the file is refused, which is always safe.
  */
-import type { ReadableFile } from '../../base';
+import { LF, type ReadableFile } from '../../base';
 import { crc64 } from '../rdb/crc64';
 import { beginCrc, CRC_LINE_START, CrcLine, OWN_LINE_BYTES_MAX, readSyncLine, writeCrcLine } from './format';
 
@@ -27,7 +27,6 @@ const CHUNK_BYTES = 256 * 1024;
 const EFFORT_MAX = 32;
 /** Cost of trying all single bits, relative to one CRC over the same bytes. */
 const BIT_SEARCH_EFFORT = 8;
-const LF = 10;
 
 const TANGLED = 'it has too many misleading #CRC lines to tell whether it was damaged';
 const FLIPPED = 'exactly one bit is wrong, so the data was damaged, not incompletely written';

@@ -15,7 +15,7 @@
  * The CRC starts from the offset of the batch in its file, not from zero. So a batch at the wrong place
  * (repeated, moved, or copied from another file) is as invalid as one with a wrong byte.
  */
-import { ascii, copyBytes, parseIntegerAt, writeInteger } from '../../base';
+import { ascii, copyBytes, CR, LF, parseIntegerAt, SPACE, writeInteger } from '../../base';
 import type { StreamPosition } from '../journal';
 
 const CRC_PREFIX = ascii('#CRC:');
@@ -26,9 +26,6 @@ const REPLICATION_PREFIX = ascii('#REPL:');
 const REPLICATION_LINE = /^#REPL:([0-9a-f]{40}) (\d{1,16}) (\d{1,10})\r\n$/;
 const HEX_DIGITS = ascii('0123456789abcdef');
 
-const CR = 13;
-const LF = 10;
-const SPACE = 32;
 const CRC_DIGITS = 16;
 const LINE_END_BYTES = 2;
 

@@ -372,7 +372,7 @@ export class StreamGroups {
   // ── removing and copying ─────────────────────────────────────────────────────────────────────────────────────
 
   private freeGroup(group: Address): void {
-    this.emptyGroup(group, never);
+    this.emptyGroup(group, () => false);
     this.groups.free(group);
   }
 
@@ -419,8 +419,4 @@ function members(tree: OrderedTree, words: Uint32Array, at: number, cursor: Tree
   const found = new NumberList();
   for (tree.seekFirst(words, at, cursor); cursor.isAtElement; cursor.next()) found.push(cursor.member);
   return found.all;
-}
-
-function never(): boolean {
-  return false;
 }

@@ -112,7 +112,7 @@ export class OwnSide extends Side {
 
   get access(): ClientHost['access'] {
     const { values } = this.mirror.node.settings;
-    const credentials = credentialsOf(values, false);
+    const credentials = credentialsOf(values);
     return {
       credentials,
       get tls() {

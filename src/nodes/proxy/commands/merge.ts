@@ -5,12 +5,12 @@
  * reply is an error, because a client must never get a shorter array or a smaller sum as the result. A part without
  * the expected shape is an error too.
  */
+import { ZERO } from '../../../base';
 import type { Merge } from '../../../commands';
 import { AggregateHead, replyEnd, replyTypes, type ReplyWriter } from '../../../resp';
 import { BAD_PART, ranInPart } from '../error-replies';
 import { errorLine, errorTextOf, integerOf, isError } from '../servers/replies';
 
-const ZERO = 48;
 const MAY_HAVE_RUN = /^(?:UNKNOWNOUTCOME|NOREPLICAS Done) /;
 /** The array headers of the parts that are being merged. */
 const heads: AggregateHead[] = [];

@@ -3,7 +3,7 @@
  * The one that was used longest ago is dropped first.
  */
 import { createHash } from 'node:crypto';
-import { stringOfBytes } from '../../../base';
+import { stringOfBytes, ZERO } from '../../../base';
 import type { CommandArguments, CommandSpec } from '../../../commands';
 import type { Pipeline } from '../servers/pipeline';
 import { isError } from '../servers/replies';
@@ -14,7 +14,6 @@ const BYTES_PER_SCRIPT = 1024;
 const DIGEST_LENGTH = 40;
 const LOADED_MAX = 10_000;
 const FLUSH = /flushall|flushdb|swapdb/i;
-const ZERO = 48;
 
 export function digestIn({ buffer, starts, ends }: CommandArguments, i: number): string {
   return ends[i] - starts[i] === DIGEST_LENGTH ? stringOfBytes(buffer, starts[i], ends[i]).toLowerCase() : '';

@@ -7,6 +7,7 @@
  * Applications must start while the config servers are down. So what is kept already succeeds then, and so does a new
  * name, which is sent later. Another content for a kept name is refused, because the config servers would undo it.
  */
+import { pause } from '../../../base';
 import { addressOf, networkOf } from '../../../net';
 import type { Member } from '../../../slots';
 import {
@@ -77,7 +78,7 @@ export class ClusterStore implements CommonStore {
       if (error !== UNAVAILABLE) return `ERR the servers have the change, but it will not last: ${error}`;
       if (!this.contradictsView(values)) break;
       if (this.nowMs >= untilMs || this.isStopped) return NOT_KEPT;
-      await this.pause();
+      await pause(this.node.world.timers, RETRY_MS);
     }
     const found = await Promise.all(holders.map((holder) => inventoryOf(this.node, holder, [])));
     const runIds = found.map(({ runId }) => runId).filter(Boolean);
@@ -107,7 +108,7 @@ export class ClusterStore implements CommonStore {
     const { node, unsent } = this;
     this.isSending = true;
     while (unsent.size > 0) {
-      await this.pause();
+      await pause(node.world.timers, RETRY_MS);
       if (this.isStopped) return;
       if (!node.mayServe) continue;
       const values = [...unsent.values()];
@@ -160,10 +161,6 @@ export class ClusterStore implements CommonStore {
   /** It names the cluster, because the config servers may have lost their state a moment ago. */
   private requestOf({ content, kind, name }: CommonValue): Words {
     return ['COMMON', 'SET', kind, name, content, 'CLUSTER', this.node.router.view.cluster];
-  }
-
-  private pause(): Promise<void> {
-    return new Promise((resolve) => this.node.world.timers.after(RETRY_MS, resolve));
   }
 
   private get nowMs(): number {

@@ -527,7 +527,7 @@ export class Backend extends Pipeline implements LinkOwner {
     this.endWaitTimeout();
     this.endTimer();
     this.drop({ unknown: outcomeUnknown(this.id), unsent: unreachable(this.id, this.failure) });
-    this.node.backendClosed(this);
+    this.node.backends.forget(this);
   }
 
   override checkInvariants(): void {

@@ -177,9 +177,7 @@ export function numberingOf(server: Member): Greeting {
 
 /** The first commands on each connection to a server. */
 export function loginOf({ external, router, settings }: ProxyNode, protocol: 2 | 3, server: Member): Greeting {
-  const { login } = external.isAt(server)
-    ? external.route!.endpoint.credentials
-    : credentialsOf(settings.values, false);
+  const { login } = external.isAt(server) ? external.route!.endpoint.credentials : credentialsOf(settings.values);
   return [...login, ...expectationOf(router.view, server.id), ...(protocol === 3 ? [['HELLO', 3]] : [])];
 }
 
@@ -209,7 +207,7 @@ export function errorOf({ buffer, start, end }: ReplyParser): string {
 export function dialAsSet({ settings: { values }, world }: ProxyNode): Dial {
   const context = recent(world, () => latestClientTls(values));
   const network = values['config-servers'].length > 0 ? asInsider(networkOf(world)) : networkOf(world);
-  return dialUnder(world, () => (credentialsOf(values, false).usesTls ? context() : null), network);
+  return dialUnder(world, () => (credentialsOf(values).usesTls ? context() : null), network);
 }
 
 /** For `rediss://`: the certificate must have the name of the host, and Node's authorities are trusted too. */

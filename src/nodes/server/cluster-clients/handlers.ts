@@ -22,7 +22,7 @@ import {
   type Group,
   type Member,
 } from '../../../slots';
-import type { Address } from '../../../storage';
+import { HASH_LIMIT, type Address } from '../../../storage';
 import type { NodeCall, NodeHandler } from '../node-call';
 import type { ClusterClients } from './cluster-clients';
 import { endpointOf } from './endpoints';
@@ -33,7 +33,6 @@ interface Range {
   readonly owner: Group;
 }
 
-const HASH_LIMIT = 2 ** 32;
 const KEYS_AT_ONCE = 1024;
 const SUBCOMMAND_BYTES_MAX = 32;
 const NO_VIEW = 'CLUSTERDOWN This node has not reached the config servers yet';

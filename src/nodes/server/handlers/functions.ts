@@ -31,8 +31,8 @@ const PAYLOAD_ERRORS = {
 export const functionHandlers = {
   'FUNCTION DELETE'(call) {
     const { persistence, scripting } = call.node;
-    if (call.isReplay) persistence.functions = withoutLibrary(persistence.functions, readInt32(call, 2));
-    else if (!scripting.functions.delete(readInt32(call, 2))) return call.reply.error('ERR Library not found');
+    if (call.isReplay) persistence.functions = withoutLibrary(persistence.functions, boundedText(call, 2));
+    else if (!scripting.functions.delete(boundedText(call, 2))) return call.reply.error('ERR Library not found');
     call.changed();
     call.reply.ok();
   },
@@ -58,7 +58,7 @@ export const functionHandlers = {
     for (let i = 2; i < call.argc; i++) {
       if (!withCode && call.is(i, 'withcode')) withCode = true;
       else if (pattern !== null || !call.is(i, 'libraryname'))
-        return replyError(call.reply, `ERR Unknown argument ${readInt32(call, i)}`);
+        return replyError(call.reply, `ERR Unknown argument ${boundedText(call, i)}`);
       else if (++i < call.argc) pattern = call.arg(i);
       else return call.reply.error('ERR library name argument was not given');
     }
@@ -73,7 +73,7 @@ export const functionHandlers = {
   'FUNCTION LOAD'(call) {
     const { persistence, scripting } = call.node;
     for (let i = 2; i < call.argc - 1; i++) {
-      if (!call.is(i, 'replace')) return replyError(call.reply, `ERR Unknown option given: ${readInt32(call, i)}`);
+      if (!call.is(i, 'replace')) return replyError(call.reply, `ERR Unknown option given: ${boundedText(call, i)}`);
     }
     const code = call.arg(call.argc - 1).copy();
     if (call.isReplay) {
@@ -130,7 +130,7 @@ export function hasFlushMode(call: NodeCall): boolean {
 }
 
 /** An argument can be longer than a string of V8, but a name cannot. */
-function readInt32(call: NodeCall, i: number): string {
+function boundedText(call: NodeCall, i: number): string {
   const word = call.arg(i);
   return word.set(word.buffer, word.start, Math.min(word.end, word.start + SOURCE_BYTES_MAX)).toLatin1();
 }

@@ -9,7 +9,7 @@
 import { Bytes, MIB } from '../../../base';
 import { ReplyError } from '../../../resp';
 import { GROUP_NONE, isCacheServer, slotsText, type SlotId } from '../../../slots';
-import { Dumps, NO_EXPIRY, type Address, type Database } from '../../../storage';
+import { Dumps, HASH_LIMIT, NO_EXPIRY, type Address, type Database } from '../../../storage';
 import type { DataNode } from '../data-node';
 import type { SlotMoves } from './slot-moves';
 import { TargetConnection } from './target-connection';
@@ -21,7 +21,6 @@ const LOG_EVERY_MS = 60_000;
 const COUNT_EVERY_MS = 2000;
 const KEYS_AT_ONCE = 64;
 const BYTES_AT_ONCE = MIB;
-const HASH_LIMIT = 2 ** 32;
 const WAIT_MS = 5000;
 const SECURE_POLL_MS = 5;
 

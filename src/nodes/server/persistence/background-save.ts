@@ -5,8 +5,10 @@
  * and synced. So there is one good file at any time. After a failed save, a node with save points tries again every 5 s.
  * Until then writes are refused (`stop-writes-on-bgsave-error`), because a save that fails unnoticed leads
  * to data loss. A save that the node itself gives up has not failed, and begins again at once. Texts and times are Redis'.
+ *
+ * A temporary file that cannot be removed is left to the next start.
  */
-import { CacheError } from '../../../base';
+import { CacheError, ignore } from '../../../base';
 import { RDB_VERSION, SnapshotFile, type SnapshotOptions } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { failureOf, namesIn, pathIn, reasonOf, UNFINISHED_SNAPSHOT } from './paths';
@@ -103,7 +105,8 @@ export class BackgroundSave {
     const { node } = this;
     this.lockDirectory();
     const path = this.temporaryPath();
-    new SnapshotFile(node.keyspace, node.world.files, path, this.options([]), never).runToEnd();
+    // A save that blocks throws its errors, so it needs no callback.
+    new SnapshotFile(node.keyspace, node.world.files, path, this.options([]), ignore).runToEnd();
     return path;
   }
 
@@ -345,12 +348,4 @@ export class BackgroundSave {
     this.lastSavedAt = Math.floor(clock.wallMs() / 1000);
     this.savedAtMs = clock.monotonicMs();
   }
-}
-
-function never(): void {
-  // A save that blocks throws its errors, and does not call this.
-}
-
-function ignore(): void {
-  // The next start removes the file.
 }

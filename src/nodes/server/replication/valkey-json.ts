@@ -2,6 +2,7 @@
  * The commands of a master with valkey-json that may have another result here, without an error. A replica that gets one
  * loads a new snapshot instead. The differences were found by running the same commands on both.
  */
+import { MINUS } from '../../../base';
 import type { ReceivedCommand } from '../../../resp';
 import { isNamed } from '../replay';
 import { argumentAt } from './known-commands';
@@ -10,7 +11,6 @@ export const VALKEY_DIFFERS = 'valkey-json may have got another result; slotcach
 
 /** Valkey accepts no longer path by default. */
 const PATH_BYTES_MAX = 128 * 1024;
-const MINUS = 45;
 
 export function mayDifferFromValkey(command: ReceivedCommand): boolean {
   const { argc, buffer, starts } = command;

@@ -27,7 +27,7 @@ export const databaseHandlers = {
     call.node.deletions.flushing(call, 'FLUSHALL', keys);
     call.changed(keys);
     keyspace.flushAll();
-    if (isSync(call)) keyspace.reclaim(never);
+    if (isSync(call)) keyspace.reclaim(() => false);
     // Propagated even if there was no key, because replicas may have some.
     call.propagateUnchanged();
     // Any earlier, the empty file would get the stream position of the data before this command.
@@ -42,7 +42,7 @@ export const databaseHandlers = {
     call.changed(database.size);
     keyspace.flush(database.index);
     call.propagateUnchanged();
-    if (isSync(call)) keyspace.reclaim(never);
+    if (isSync(call)) keyspace.reclaim(() => false);
     call.reply.ok();
   },
 
@@ -87,8 +87,4 @@ function isFlushMode(call: NodeCall): boolean {
 /** Whether the memory must be free before the reply. */
 function isSync(call: NodeCall): boolean {
   return call.argc === 2 && call.is(1, 'sync');
-}
-
-function never(): boolean {
-  return false;
 }
