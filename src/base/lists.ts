@@ -6,12 +6,9 @@ export function sum<Item>(items: readonly Item[], valueOf: (item: Item, i: numbe
 
 /** Leaves out the items whose key is undefined. */
 export function groupBy<Item, Key>(items: Iterable<Item>, keyOf: (item: Item) => Key | undefined): Map<Key, Item[]> {
-  const groups = new Map<Key, Item[]>();
-  for (const item of items) {
-    const key = keyOf(item);
-    if (key !== undefined) appendTo(groups, key, item);
-  }
-  return groups;
+  const groups = Map.groupBy(items, (item) => keyOf(item));
+  groups.delete(undefined);
+  return groups as Map<Key, Item[]>;
 }
 
 export function appendTo<Key, Item>(lists: Map<Key, Item[]>, key: Key, item: Item): void {

@@ -231,5 +231,5 @@ function programPath(): string {
 function reasonIn(log: string): string {
   if (!existsSync(log)) return `${programPath()} cannot be run. Deploy the whole package, with its dependencies`;
   const lines = readFileSync(log, 'utf8').trim().split('\n');
-  return `${lines.filter((line) => /^(\w*Error|\d+:\w )/.test(line)).at(-1) ?? lines.at(-1)}; see ${log}`;
+  return `${lines.findLast((line) => /^(\w*Error|\d+:\w )/.test(line)) ?? lines.at(-1)}; see ${log}`;
 }

@@ -230,8 +230,8 @@ class Batch<Given> {
   /** Reloads in the background come after all keys are answered, so it also waits for the end of the turn. */
   private plan(signal: AbortSignal | undefined) {
     const keys: Given[] = [];
-    let begin!: () => void;
-    const values = new Promise<void>((resolve) => (begin = resolve)).then(async () => {
+    const { promise: begun, resolve: begin } = Promise.withResolvers<void>();
+    const values = begun.then(async () => {
       await nextTurn(realTimers);
       this.next = null;
       const loaded = await this.loadMany(keys.slice(), ...(signal ? [signal] : []));

@@ -20,13 +20,12 @@ import { STAMP_LENGTH, type Tagging } from './tags';
 
 const HEAD = /^([sjvtn])(\d*):/;
 export const HEAD_BYTES_MAX = 20;
-const LONE_SURROGATE = /\p{Surrogate}/u;
 /** Only deeper values are searched for cycles, which costs time. */
 const USUAL_DEPTH_MAX = 32;
 const PROMISE_BYTES = 48;
 
 export function isText(value: unknown): value is string {
-  return typeof value === 'string' && !LONE_SURROGATE.test(value);
+  return typeof value === 'string' && value.isWellFormed();
 }
 
 /** @throws CacheError BAD_VALUE */

@@ -1,7 +1,7 @@
 /**
  * The size of a file system, and its free space.
  *
- * statfs counts both in units of `frsize`, which older versions of Node do not report. It equals `bsize`, except with FUSE: for
+ * statfs counts both in units of `frsize`, which Bun and Deno do not report. It equals `bsize`, except with FUSE: for
  * the mounted folders of Docker Desktop (virtiofs), they are 4 KiB and 1 MiB. There the program `stat` is asked, once.
  */
 import { spawnSync } from 'node:child_process';

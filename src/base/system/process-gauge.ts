@@ -8,60 +8,41 @@
 import { openSync, readFileSync, readSync } from 'node:fs';
 import { machine, release, totalmem, type } from 'node:os';
 import { getHeapStatistics, type HeapInfo } from 'node:v8';
-import { isMainThread } from 'node:worker_threads';
 import { realClock } from '../world';
 import { SPACE, ZERO } from '../characters';
 
 /** Architectures with 32-bit pointers; all others that Node supports have 64 bits. */
 const NARROW_ARCHITECTURES: readonly string[] = ['arm', 'ia32', 'mips', 'mipsel'];
 
-/** Linux counts in hundredths of a second, whatever the frequency of its timer. */
-const CLOCK_TICK_MICROSECONDS = 10_000;
+/** Linux's /proc/self/statm, whose second number is wanted. It stays open, because opening costs as much as several reads. */
+let statm: number | null = null;
+const statmLine = new Uint8Array(256);
+let pages = 0;
+let pagesReadAtMs = -Infinity;
+let pageBytes: number | null = null;
 
-const CLOSING_PARENTHESIS = 41;
-
-/** A line of numbers in Linux's /proc. The file stays open, because opening it costs several times as much as a read. */
-class ProcLine {
-  private descriptor: number | null = null;
-  /** The numbers that are used here lie within so many bytes. */
-  private readonly bytes = new Uint8Array(256);
-  private length = 0;
-  private readAtMs = -Infinity;
-
-  constructor(private readonly path: string) {}
-
-  /** Reads the line, unless it was read within this time. Returns false if that is impossible. */
-  read(ageMsMax = CLOCK_TICK_MICROSECONDS / 1000): boolean {
-    if (process.platform !== 'linux') return false;
-    const nowMs = realClock.monotonicMs();
-    if (nowMs - this.readAtMs < ageMsMax) return this.length > 0;
-    this.readAtMs = nowMs;
-    try {
-      this.descriptor ??= openSync(this.path, 'r');
-      this.length = readSync(this.descriptor, this.bytes, 0, this.bytes.length, 0);
-      return this.length > 0;
-    } catch {
-      return false;
-    }
-  }
-
-  /** The number after so many spaces. They count from the end of a name in parentheses, which may contain anything. */
-  numberAfter(spaces: number): number {
-    const { bytes, length } = this;
-    let at = bytes.lastIndexOf(CLOSING_PARENTHESIS, length - 1) + 1;
-    for (let left = spaces; left > 0 && at < length; at++) if (bytes[at] === SPACE) left--;
-    let value = 0;
-    for (; at < length && bytes[at] >= ZERO; at++) value = value * 10 + bytes[at] - ZERO;
-    return value;
+/** Returns 0 if the number cannot be read. */
+function readResidentPages(): number {
+  if (process.platform !== 'linux') return 0;
+  try {
+    statm ??= openSync('/proc/self/statm', 'r');
+    const length = readSync(statm, statmLine, 0, statmLine.length, 0);
+    let count = 0;
+    for (let at = statmLine.indexOf(SPACE) + 1; at < length && statmLine[at] >= ZERO; at++)
+      count = count * 10 + statmLine[at] - ZERO;
+    return count;
+  } catch {
+    return 0;
   }
 }
 
-const memoryLine = new ProcLine('/proc/self/statm');
-const mainThreadLine = new ProcLine(`/proc/self/task/${process.pid}/stat`);
-let pageBytes: number | null = null;
-
-export function residentBytes(ageMsMax?: number): number {
-  const pages = memoryLine.read(ageMsMax) ? memoryLine.numberAfter(1) : 0;
+/** @param ageMsMax how old an earlier reading may be to be used again */
+export function residentBytes(ageMsMax = 10): number {
+  const nowMs = realClock.monotonicMs();
+  if (nowMs - pagesReadAtMs >= ageMsMax) {
+    pagesReadAtMs = nowMs;
+    pages = readResidentPages();
+  }
   if (pages === 0) return process.memoryUsage.rss();
   // Node does not tell the size of a page, which is a power of two and at least 4 KiB.
   pageBytes ??= Math.max(4096, 2 ** Math.round(Math.log2(process.memoryUsage.rss() / pages)));
@@ -102,21 +83,11 @@ export class ProcessGauge {
     return { userMicroseconds: user, systemMicroseconds: system };
   }
 
-  /**
-   * CPU time of the thread that runs JavaScript; null if it cannot be read. Older versions of Node have no function for
-   * it, so there it is read from Linux, in steps of 10 ms, and only outside of worker threads.
-   */
+  /** CPU time of the thread that runs JavaScript; null under a runtime that does not tell it, such as Bun. */
   mainThreadCpu(): { userMicroseconds: number; systemMicroseconds: number } | null {
-    const { threadCpuUsage } = process as { threadCpuUsage?: () => NodeJS.CpuUsage };
-    if (threadCpuUsage !== undefined) {
-      const { user, system } = threadCpuUsage.call(process);
-      return { userMicroseconds: user, systemMicroseconds: system };
-    }
-    if (!isMainThread || !mainThreadLine.read()) return null;
-    return {
-      userMicroseconds: mainThreadLine.numberAfter(12) * CLOCK_TICK_MICROSECONDS,
-      systemMicroseconds: mainThreadLine.numberAfter(13) * CLOCK_TICK_MICROSECONDS,
-    };
+    if (typeof process.threadCpuUsage !== 'function') return null;
+    const { user, system } = process.threadCpuUsage();
+    return { userMicroseconds: user, systemMicroseconds: system };
   }
 }
 

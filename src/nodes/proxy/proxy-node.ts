@@ -381,8 +381,8 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
    * an error, not silence.
    */
   private async viewKnownWithin(waitMs: number): Promise<void> {
-    let cancel = (): void => undefined;
-    const timeout = new Promise<void>((resolve) => (cancel = this.world.timers.after(waitMs, resolve, true)));
+    const { promise: timeout, resolve } = Promise.withResolvers<void>();
+    const cancel = this.world.timers.after(waitMs, resolve, true);
     await Promise.race([this.controlPlane!.caughtUp, timeout]);
     cancel();
     if (!this.hasView) this.controlPlane!.useStoredView();

@@ -192,14 +192,14 @@ export class Miss {
 
   private loadUnderLease(early: Promise<Reply | undefined> | null): Promise<Reply> {
     const { lease, loads, send, token } = this;
-    let release = ignore as (value: undefined) => void;
+    const { promise: shared, resolve, reject } = Promise.withResolvers<Reply | undefined>();
     const end = (): void => {
       stopRenewing();
       if (loads.get(token) === shared) loads.delete(token);
     };
     const giveWay = (): void => {
       end();
-      release(undefined);
+      resolve(undefined);
       this.invite().catch(ignore);
     };
     const stopRenewing = realTimers.every(RENEW_EVERY_MS, () => {
@@ -217,10 +217,7 @@ export class Miss {
       if (this.hasInvited) await send('DEL', this.vacancyOf(token)).catch(ignore);
       end();
     });
-    const shared = new Promise<Reply | undefined>((resolve, reject) => {
-      release = resolve;
-      loading.then(resolve, reject);
-    });
+    loading.then(resolve, reject);
     // There may be no waiter who takes the error.
     shared.catch(ignore);
     loads.set(token, shared);

@@ -150,7 +150,7 @@ function releaseOfAnswers(lines: readonly string[]): Release | null {
   if (lines.length !== QUESTIONS.length) return null;
   const answerTo = (command: string): string => lines[QUESTIONS.indexOf(command)];
   const knows = (command: string): boolean => !isUnknown(answerTo(command));
-  const newest = PROBES.filter(([command]) => knows(command)).at(-1);
+  const newest = PROBES.findLast(([command]) => knows(command));
   if (newest === undefined) return OLDEST_RELEASE;
   const [command, release] = newest;
   if (!answerTo(command).startsWith('-ERR wrong number of arguments')) return null;

@@ -138,15 +138,13 @@ export class Formation {
     const config = this.leader ?? this.configs.find((each) => this.hasQuorum(each));
     if (config === undefined) throw new CacheError('REPLY', 'NOQUORUM most config servers are down or cut off');
     const { name, node, runner } = config;
-    let cancel = (): void => undefined;
-    const answer = await new Promise<ControlAnswer>((resolve) => {
-      cancel = realTimers.every(
-        POLL_MS,
-        () =>
-          runner.state === 'running' || resolve({ kind: 'error', text: `UNKNOWNOUTCOME ${name} is ${runner.state}` }),
-      );
-      node.plane.request(words.map(String), 'test', resolve);
-    });
+    const { promise, resolve } = Promise.withResolvers<ControlAnswer>();
+    const cancel = realTimers.every(
+      POLL_MS,
+      () => runner.state === 'running' || resolve({ kind: 'error', text: `UNKNOWNOUTCOME ${name} is ${runner.state}` }),
+    );
+    node.plane.request(words.map(String), 'test', resolve);
+    const answer = await promise;
     cancel();
     if (answer.kind === 'error') throw new CacheError('REPLY', answer.text);
     return answer.value;

@@ -372,7 +372,7 @@ export class GatewayClient {
   private pushed(original: Buffer): void {
     const push = this.pushChanges.length === 0 ? original : this.changed(original);
     if (push === null) return;
-    const before = this.running.filter(({ isWritten, state }) => !isWritten && state === 'answered').at(-1);
+    const before = this.running.findLast(({ isWritten, state }) => !isWritten && state === 'answered');
     if (before === undefined) return this.outgoing.constant(push);
     (before.pushes ??= []).push(push);
     this.waitingPushBytes += push.length;

@@ -104,7 +104,7 @@ export class Confirmers {
     const { group, identity, newestView, viewVersion } = this.plane;
     const { all } = this.node.replication.feeds;
     const replicas = newestView?.group(group)?.members.filter(({ node }) => node !== identity.node) ?? [];
-    const offsets = replicas.map(({ node }) => all.filter((feed) => feed.nodeId === node).at(-1)?.ackedOffset ?? 0);
+    const offsets = replicas.map(({ node }) => all.findLast((feed) => feed.nodeId === node)?.ackedOffset ?? 0);
     return offsets.length === 0 || newestView!.version < viewVersion ? 0 : Math.min(...offsets);
   }
 
@@ -223,7 +223,7 @@ export class Confirmers {
     for (const runId of this.lags.keys())
       if (!this.candidates!.some((each) => each.runId === runId)) this.lags.delete(runId);
     const replicas = this.candidates!.map(({ isInSync, runId }) => {
-      const feed = feeds.all.filter((each) => each.runId === runId && each.state === 'online').at(-1);
+      const feed = feeds.all.findLast((each) => each.runId === runId && each.state === 'online');
       const known = this.lags.get(runId);
       const isPresent = present?.includes(runId) ?? isInSync;
       const mayConnect = known === undefined && feeds.isMasterStream && nowMs < this.connectUntilMs;

@@ -109,7 +109,7 @@ export class HistoryFiles {
     const live = parts.find(({ path }) => fileNameOf(path) === name);
     if (live !== undefined) return live.path;
     const sets = this.readSets().filter((set) => id === LIVE || set.id === id);
-    const set = sets.filter(({ files }) => files.some((file) => file.name === name)).at(-1);
+    const set = sets.findLast(({ files }) => files.some((file) => file.name === name));
     return set === undefined ? null : pathIn(this.folder, `${set.id}.${name}`);
   }
 
