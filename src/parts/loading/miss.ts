@@ -12,7 +12,7 @@
  * A load without a value leaves its *outcome* in a key that those who wait have made. Otherwise they would load one after another.
  */
 import { randomUUID } from 'node:crypto';
-import { CacheError, ignore, realClock, realTimers, sleep } from '../../base';
+import { CacheError, realClock, realTimers } from '../../base';
 import type { CommandArgument, Reply } from '../../resp';
 import { leaseOf } from './leases';
 
@@ -137,7 +137,7 @@ export class Miss {
       if (value !== undefined) return Buffer.isBuffer(value) ? Buffer.from(value) : value;
       if (holder !== '' && (isNews || polls % POLLS_PER_EXPIRY === 0))
         await send('SET', this.outcomeKeyOf(awaited), '', 'NX', 'PX', OUTCOME_MS).catch(ignoreOutage);
-      await sleep(realTimers, POLL_MS);
+      await new Promise<void>((resolve) => realTimers.after(POLL_MS, resolve, true));
       const polledMs = realClock.monotonicMs();
       const stored = await this.unlessExpired(await send('GET', key).catch(ignoreOutage));
       if (stored != null) {
@@ -300,3 +300,5 @@ export class Miss {
 function ignoreOutage(error: Error): undefined {
   if ((error as CacheError).code !== 'REPLY' || error.message.startsWith('NOPERM')) throw error;
 }
+
+function ignore(): undefined {}

@@ -7,7 +7,7 @@
  * Libraries do not repeat a refused command: BullMQ then takes a finished job for stalled, and runs it again. A gateway does
  * not read on from a client whose command waits, so the wait grows with the number of connections and not with their pipelines.
  */
-import { checkOptions, demand, realClock, realTimers, sleep } from '../../../../base';
+import { CacheError, realClock, realTimers } from '../../../../base';
 import { commands, type CommandSpec } from '../../../../commands';
 import { ReplyError } from '../../../../resp';
 import type { Command, Middleware } from '../middleware';
@@ -35,12 +35,15 @@ export const DELAY_MS_MIN = 1;
  * rateLimit({ perSecond: 1000 });
  */
 export function rateLimit(options: RateLimitOptions): Middleware {
-  checkOptions('rateLimit()', { ...options }, ['perSecond', 'burst', 'by']);
-  const { perSecond, burst = Math.max(1, perSecond), by = userOf } = { ...options };
-  demand(
-    perSecond > 0 && burst >= 1 && typeof by === 'function',
-    'rateLimit() takes { perSecond } above 0, a burst from 1 on, and a function as by',
-  );
+  const { perSecond, burst = Math.max(1, perSecond), by = userOf, ...others } = { ...options };
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined)
+    throw new CacheError('BAD_SETTING', `rateLimit() has no option '${unknown}', only: perSecond, burst, by`);
+  if (!(perSecond > 0 && burst >= 1) || typeof by !== 'function')
+    throw new CacheError(
+      'BAD_SETTING',
+      'rateLimit() takes { perSecond } above 0, a burst from 1 on, and a function as by',
+    );
   const refusal = new ReplyError(`ERR rate limit of ${perSecond} commands per second exceeded`);
   const intervalMs = 1000 / perSecond;
   const fullAtMs = new Map<string | number, number>();
@@ -58,8 +61,12 @@ export function rateLimit(options: RateLimitOptions): Middleware {
       sweepSize = Math.max(SWEEP_SIZE_MIN, 2 * fullAtMs.size);
     }
     if (waitMs < DELAY_MS_MIN) return next(command);
-    return (send?.exchange?.delay?.(waitMs) ?? sleep(realTimers, waitMs)).then(() => next(command));
+    return (send?.exchange?.delay?.(waitMs) ?? delayWithoutGateway(waitMs)).then(() => next(command));
   };
+}
+
+function delayWithoutGateway(waitMs: number): Promise<void> {
+  return new Promise((resolve) => realTimers.after(waitMs, resolve, true));
 }
 
 export function isFreeOfRate({ id }: CommandSpec): boolean {

@@ -3,7 +3,7 @@
  *
  * Several gateways and workers may serve one cluster, so they agree through leases in it (parts/loading). Clients do not see those.
  */
-import { checkOptions, demand } from '../../../../base';
+import { CacheError } from '../../../../base';
 import { commands } from '../../../../commands';
 import { isLease, leaseOf, Miss, withoutLeases, type Loader } from '../../../../parts/loading';
 import type { Reply } from '../../../../resp';
@@ -106,13 +106,19 @@ export function readThrough(options: Options): Middleware {
 }
 
 function checkReadThrough(options: Options): void {
-  checkOptions('readThrough()', { ...options }, ['load', 'loadMany', 'ttlMs', 'missingTtlMs', 'keys']);
-  const { load, loadMany, missingTtlMs, ttlMs } = { ...options };
+  const { keys: _keys, load, loadMany, missingTtlMs, ttlMs, ...others } = { ...options };
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined)
+    throw new CacheError(
+      'BAD_SETTING',
+      `readThrough() has no option '${unknown}', only: load, loadMany, ttlMs, missingTtlMs, keys`,
+    );
   const areTimes = [ttlMs, missingTtlMs].every((ms) => ms === undefined || (Number.isSafeInteger(ms) && ms > 0));
-  demand(
-    typeof (loadMany ?? load) === 'function' && areTimes,
-    'readThrough() takes { load } or { loadMany } as a function, and ttlMs and missingTtlMs as whole numbers above 0',
-  );
+  if (typeof (loadMany ?? load) !== 'function' || !areTimes)
+    throw new CacheError(
+      'BAD_SETTING',
+      'readThrough() takes { load } or { loadMany } as a function, and ttlMs and missingTtlMs as whole numbers above 0',
+    );
 }
 
 function hideLeases(name: string, reply: Reply, send: Send, triesLeft = RANDOM_KEY_TRIES): Reply | Promise<Reply> {
