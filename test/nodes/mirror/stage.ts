@@ -31,7 +31,7 @@ export function ctlOf(servers: string) {
     let text = '';
     const add = (part: string): void => void (text += part);
     const code = await runProgram(['--servers', servers, ...line.split(' ')], { out: add, err: add });
-    // Only a slow machine prints this line.
+    // Whether this line is printed depends on the speed of the machine.
     return `${code} ${text.replace(/^waiting for \S+ to answer [A-Z]+\n/gm, '').trim()}`;
   };
 }
