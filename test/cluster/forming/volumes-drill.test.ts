@@ -202,6 +202,8 @@ describe('a master whose pod is replaced', () => {
   ])('fails over in time, twice, if its address vanishes and its name follows %s', (_, staleMs) =>
     play(PAIR, async (pods) => {
       for (const [ordinal, master] of (await pods.install()).entries()) {
+        // A group rightly waits for a master that has acknowledged writes alone.
+        await pods.runUntil(() => pods.state.members.get(idOf(master))!.confirmers?.runIds.length === 1);
         const successor = pods.pod(1, ordinal);
         const { nowMs } = pods.time;
         master.kill('power');

@@ -23,6 +23,7 @@ export const SERVER_FLAGS = {
 const MORE: Readonly<Record<string, readonly string[]>> = {
   'bf-error-rate': ['0.0000001', '0.999'],
   'client-output-buffer-limit': ['normal 1 1 1 replica 1 1 1 pubsub 1 1 1', 'normal 0 0 0 replica 0 0 0 pubsub 0 0 0'],
+  'history-keep': ['0', '1m', '9999d'],
   'latency-tracking-info-percentiles': ['', '0 100'],
   maxclients: ['6'],
   maxmemory: ['auto', '20mb'],
