@@ -33,7 +33,7 @@ export function withMachines(state: ConfigState, status: ClusterStatus, found: r
     if (report === null && status.reports?.isNewLeader === true) {
       all.push(warning('unobserved', 'It has not reported to the new leader yet.', 'Wait a moment.'));
     } else if (livenessOf(state, status, host) === 'down') {
-      const remedy = `${start}. If it will not return, run 'slotcache machines remove ${host}'.`;
+      const remedy = `${start}; if it runs there already, check the network to it. If it will not return, run 'slotcache machines remove ${host}'.`;
       replace((id) => hostOf(id) === host, warning('machine-down', 'None of its daemons answers.', remedy));
     } else if (report === null) {
       const problem = "Daemons run there, but 'slotcache node' does not report, so nothing would start them again.";
