@@ -50,12 +50,13 @@ export const undoKeys = action<unknown>({
     { ...CLUSTER, place: 'cluster' },
     option('at', 'Back to', { kind: 'time', isRequired: true }),
     option('match', 'Only keys that match', { placeholder: 'all', hint: 'Such as cart:*. It covers all databases.' }),
+    option('only-missing', 'Only keys that do not exist now', { kind: 'check' }),
     option('flush', 'Delete the keys that were created later', { kind: 'check' }),
     option('force', 'Even if they may not fit', { kind: 'check' }),
   ],
   review: IS_SINGLE ? 'change' : 'plan',
-  request({ at, cluster: name, flush, force, match }) {
-    const options = { at, ...given({ match }), flush: flush !== '', force: force !== '' };
+  request({ at, cluster: name, flush, force, match, 'only-missing': missing }) {
+    const options = { at, ...given({ match }), onlyMissing: missing !== '', flush: flush !== '', force: force !== '' };
     return IS_SINGLE
       ? api('POST /changes', { verb: 'backups restore', args: [], options, dryRun: true })
       : api('POST /plans/undo', { name, ...options });

@@ -115,6 +115,7 @@ test('a sharp drop is an event, but moves, expiry, a busy queue and a small drop
     await stage.viaProxy('CLIENT SETNAME job', ...doomed.map((key) => `UNLINK ${key}`));
     const events = await next(7000);
     expect(events).toEqual(byJob('KEYS DROP 5000 UNDO'));
+    expect(events[0].text).toMatch(/Z --only-missing$/);
     expect(startMs - Date.parse(UNDO.exec(events[0].text)![1])).toSatisfy((ms: number) => ms > -50 && ms < 1000);
   }));
 
@@ -130,7 +131,9 @@ test('a drop of many keys that are a small share is no event, but the log names 
       expect(await next(13_000)).toEqual([]);
     }
     expect(log.mock.calls.map(([, line]) => line).filter((line) => line.includes('UNLINK'))).toEqual([
-      expect.stringMatching(/drop by 1000\. .* --match .* restore --at \S+Z \(user "default" at \S+, named "job"\)$/),
+      expect.stringMatching(
+        /drop by 1000\. .* restore --at \S+Z --only-missing \(user "default" at \S+, named "job"\)$/,
+      ),
     ]);
     expect(deletions.sharpDrops).toBe(0);
   }));
@@ -154,6 +157,12 @@ test('the history of a cluster reaches as far back as that of each group with sl
     expect(reachWith(10, 10, 0, 0, 10)).toBe(0);
     expect(reachWith(10, 10, null, null, 10)).toBeNull();
   }));
+
+test.each(['', ' --only-missing'])('the undo of a drop overwrites no key, also in an older event: "%s"', (option) => {
+  expect(eventSentence(`KEYS DROP 5 UNDO slotcache backups restore --at 1Z${option}`)).toMatch(
+    /run: slotcache backups restore --at 1Z --only-missing$/,
+  );
+});
 
 test('the names of clients and tenants stay text', () => {
   const sender = { user: 'a"b', address: '10.0.0.1:5', name: '$1\u001b[2J \nuser x' };

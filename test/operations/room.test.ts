@@ -5,14 +5,16 @@ import { randomBytes } from 'node:crypto';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { Room } from '../../src/operations';
-import { connect, startServer } from '../../src/public';
+import { loadRdb, Room } from '../../src/operations';
+import { connect, realWorld, startServer } from '../../src/public';
 import { makeFolder } from '../harness/folder';
 import { ctlOf } from '../nodes/mirror/stage';
 
 /** About 250 values fit. */
 const SETTINGS = { maxmemory: '1mb' } as const;
 const VALUE_BYTES = 4000;
+/** Other restores send so many elements in parts. */
+const LONG = Array.from({ length: 9000 }, () => 'x');
 
 async function serverWith(policy: 'noeviction' | 'allkeys-lru', settings: object = {}) {
   const dir = makeFolder();
@@ -54,6 +56,41 @@ test.each(['noeviction', 'allkeys-lru'] as const)(
     expect(await client.command('DBSIZE')).toBe(160);
   },
 );
+
+test('--only-missing overwrites no key, and needs room only for the missing ones', async () => {
+  const source = await serverWith('noeviction');
+  await source.fill('key', 150);
+  await source.client.pipeline([
+    ['SET', 'brief', 'old', 'PXAT', 4e12],
+    ['RPUSH', 'gone', ...LONG],
+    ['FUNCTION', 'LOAD', "#!lua name=old\nredis.register_function('f', function() end)"],
+  ]);
+  const file = await source.save();
+  const { client, fill, restore } = await serverWith('noeviction');
+  await fill('key', 149, 1);
+  await fill('other', 150);
+  for (const option of ['--flush', '--replace'])
+    expect(await restore(`${file} --only-missing ${option} --yes`)).toContain('neither --flush nor --replace');
+  expect(await restore(`${file} --only-missing --match key14* --yes`)).toMatch(/^0 .*restored 1 keys/s);
+  const printed = await restore(`${file} --only-missing --yes`);
+  for (const line of ['2 keys return', '0 keys change', '150 keys exist, and stay', 'restored 2 keys'])
+    expect(printed).toContain(line);
+  const reads = ['STRLEN key0', 'STRLEN key149', 'PEXPIRETIME brief', 'LLEN gone', 'FUNCTION LIST'];
+  expect(await client.pipeline(reads.map((read) => read.split(' ')))).toEqual([1, VALUE_BYTES, 4e12, LONG.length, []]);
+});
+
+test('a key that is created after the preview of --only-missing stays, also if its old value is large', async () => {
+  const { client, save } = await serverWith('noeviction');
+  await client.pipeline([
+    ['MSET', 'text', 'old', 'gone', 'old'],
+    ['RPUSH', 'queue', ...LONG],
+  ]);
+  const path = await save();
+  await client.pipeline([['FLUSHALL'], ['SET', 'text', 'new'], ['RPUSH', 'queue', 'new']]);
+  await loadRdb(realWorld(), { path, onlyMissing: true }, client, new AbortController().signal, () => {});
+  expect(await client.command('MGET', 'text', 'gone')).toEqual(['new', 'old']);
+  expect(await client.command('LRANGE', 'queue', 0, -1)).toEqual(['new']);
+});
 
 test('a backup returns over its own keys, but a key of the same name frees only what it has', async () => {
   const file = await backupOf('key', 230);

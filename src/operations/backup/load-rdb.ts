@@ -11,10 +11,19 @@
  * its expiry would stay for ever.
  */
 import { createHash } from 'node:crypto';
-import { CacheError, KIB, MIB, nextTurn, type ReadableFile, type World } from '../../base';
-import { forEachKey, RdbLoader, SnapshotWalk, TransferFormat, type Keyspace, type LargeLimits } from '../../storage';
+import { Bytes, CacheError, KIB, MIB, nextTurn, type ReadableFile, type World } from '../../base';
+import {
+  Dumps,
+  forEachKey,
+  NO_EXPIRY,
+  RdbLoader,
+  SnapshotWalk,
+  TransferFormat,
+  type Keyspace,
+  type LargeLimits,
+} from '../../storage';
 import { StandardKeyspace } from '../../values';
-import { Sender, type Target } from './sender';
+import { errorCodeOf, Sender, type Target } from './sender';
 
 const HASHED_PIECE_BYTES = MIB;
 const LOADED_PIECE_BYTES = 512 * KIB;
@@ -39,6 +48,8 @@ export interface RdbFile {
   /** A file that this process has just written needs none. */
   readonly sha256?: string;
   readonly skipsUnknownKeys?: boolean;
+  /** Whether the target keeps the keys that it has. */
+  readonly onlyMissing?: boolean;
 }
 
 /**
@@ -48,7 +59,7 @@ export interface RdbFile {
  */
 export async function loadRdb(
   world: World,
-  { path, sha256, skipsUnknownKeys = false }: RdbFile,
+  { path, sha256, skipsUnknownKeys = false, onlyMissing = false }: RdbFile,
   target: Target,
   signal: AbortSignal,
   progress: (share: number) => void,
@@ -67,7 +78,7 @@ export async function loadRdb(
       throw new CacheError('BAD_RDB', `'${path}' is damaged: its SHA-256 differs from that of the backup`);
     }
     const loader = new RdbLoader(keyspace, file, { keepsExpired: true, skipsUnknownKeys });
-    const keys = await send(world, loader, keyspace, sender, () =>
+    const keys = await send(world, loader, keyspace, sender, onlyMissing, () =>
       reach(CHECKSUM_SHARE + (loader.position / file.size) * (1 - CHECKSUM_SHARE)),
     );
     for (const [type, count] of loader.skippedKeys)
@@ -117,6 +128,7 @@ async function send(
   loader: RdbLoader,
   keyspace: Keyspace,
   sender: Sender,
+  onlyMissing: boolean,
   advanced: () => Promise<void>,
 ): Promise<number> {
   let keys = 0;
@@ -125,21 +137,23 @@ async function send(
     const isHeavy = (): boolean => keyspace.arena.usedBytes > HEAVY_PIECE_BYTES;
     keyspace.setTime(clock.wallMs());
     isDone = loader.step(() => loader.position >= pieceEnd || isHeavy());
-    await sender.repeating(async () => {
-      const format = new TransferFormat(keyspace);
-      format.isRestore = true;
-      const walk = new SnapshotWalk(keyspace, format, isHeavy() ? LARGE_IF_HEAVY : LARGE);
-      let isSent = false;
-      try {
-        while (!isSent) {
-          isSent = walk.run(() => walk.out.length >= BATCH_BYTES);
-          await sender.restore(walk.out.take());
-          await advanced();
+    if (onlyMissing) await sendMissing(keyspace, sender).then(advanced);
+    else
+      await sender.repeating(async () => {
+        const format = new TransferFormat(keyspace);
+        format.isRestore = true;
+        const walk = new SnapshotWalk(keyspace, format, isHeavy() ? LARGE_IF_HEAVY : LARGE);
+        let isSent = false;
+        try {
+          while (!isSent) {
+            isSent = walk.run(() => walk.out.length >= BATCH_BYTES);
+            await sender.restore(walk.out.take());
+            await advanced();
+          }
+        } finally {
+          if (!isSent) walk.abandon();
         }
-      } finally {
-        if (!isSent) walk.abandon();
-      }
-    });
+      });
     for (const database of keyspace.usedDatabases()) forEachKey(database, () => keys++);
     keyspace.flushAll();
   }
@@ -149,4 +163,21 @@ async function send(
     await sender.command('database 0', 'SELECT', 0);
   });
   return keys;
+}
+
+/** Even a large value goes as one RESTORE, because a client could create its key between two parts. */
+async function sendMissing(keyspace: Keyspace, sender: Sender): Promise<void> {
+  const { records } = keyspace;
+  const dumps = new Dumps(keyspace);
+  for (const database of keyspace.usedDatabases()) {
+    const commands: (string | number | Uint8Array)[][] = [];
+    forEachKey(database, (record) => {
+      const key = records.key(record, new Bytes()).copy();
+      const expiry = records.expiry(record);
+      commands.push(['RESTORE', key, expiry === NO_EXPIRY ? 0 : expiry, dumps.dump(database, record, false), 'ABSTTL']);
+    });
+    for (const reply of await sender.ask(database.index, commands))
+      if (reply instanceof Error && !reply.message.startsWith('BUSYKEY'))
+        throw new CacheError(errorCodeOf(reply), `the cluster refused a key: ${reply.message}`);
+  }
 }

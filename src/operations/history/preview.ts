@@ -33,7 +33,11 @@ export class Preview {
   private readonly payloads: Payloads;
   private readonly restored = new KeySet();
 
-  constructor(private readonly context: RestoreContext) {
+  /** @param onlyMissing whether `add` removes the keys that exist now from its keyspace, and counts them as the same */
+  constructor(
+    private readonly context: RestoreContext,
+    private readonly onlyMissing: boolean,
+  ) {
     this.sender = new Sender(context.world, () => context.connect({ binary: true }), context.signal);
     this.payloads = new Payloads(context.world.random);
   }
@@ -107,6 +111,9 @@ export class Preview {
       const record = sizes[i] === 0 ? 0 : database.peek(new Bytes(key));
       if (record === 0) {
         this.note('return', database.index, key);
+      } else if (this.onlyMissing) {
+        this.note('same', database.index, key);
+        database.evict(record);
       } else if (Math.max(sizes[i], memoryUsage({ keyspace }, database, record, SAMPLES)) > COMPARED_BYTES_MAX) {
         this.note('change', database.index, key);
       } else {

@@ -41,11 +41,15 @@ const PART_BYTES_MAX = 192 * MIB;
 const EXPANSION = 3;
 const STEP_BYTES = 4 * MIB;
 
-/** Yields at least one file. The keyspace has the same keys as the file, until the next is asked for. */
+/**
+ * Yields at least one file. The keyspace has the same keys as the file, until the next is asked for.
+ * @param sift may remove more keys of each part; the function libraries are then left out, as with a pattern
+ */
 export async function* rebuild(
   context: OperationContext,
   source: Source,
   { compresses = false, folder, freeBytes, pattern }: RebuildOptions,
+  sift?: (keyspace: Keyspace) => Promise<void>,
 ): AsyncIterable<{ path: string; keyspace: Keyspace }> {
   const { files, random } = context.world;
   const partBytes = Math.max(PART_BYTES_MIN, Math.min(PART_BYTES_MAX, freeBytes / 4));
@@ -87,7 +91,8 @@ export async function* rebuild(
         if (!hasKeys[i] && part > 0) continue;
         await runSteps(context, replay(node, path, Math.max(PART_BYTES_MAX / 2, freeBytes / 2)));
         keepOnly(node, (database, key) => partOf(key, hashOf(key)) === part && source.owns?.(database, key) !== false);
-        if (glob !== null || part > 0) node.persistence.functions = [];
+        await sift?.(node.keyspace);
+        if (glob !== null || sift !== undefined || part > 0) node.persistence.functions = [];
         const failure = node.persistence.saveCopy(`${prefix}-${part}.rdb`);
         if (failure !== null) throw new Problem('refused', `${folder}: ${failure}; set TMPDIR`);
         yield { path: join(folder, `${prefix}-${part}.rdb`), keyspace: node.keyspace };

@@ -12,6 +12,8 @@ import { rebuild, type RebuildOptions, type Source } from './rebuild';
 export interface UndoOptions extends RebuildOptions {
   /** Whether the matching keys that the sources lack are deleted. */
   readonly flushes: boolean;
+  /** Whether only keys return that do not exist. The others are left out of the files, so they need no room. */
+  readonly onlyMissing?: boolean;
   readonly isForced: boolean;
 }
 
@@ -34,14 +36,15 @@ export async function prepareUndo(
   sources: AsyncIterable<Source> | Iterable<Source>,
   options: UndoOptions,
 ): Promise<PreparedUndo> {
-  const { flushes, isForced, pattern } = options;
+  const { flushes, isForced, onlyMissing = false, pattern } = options;
   const files: RdbFile[] = [];
-  const preview = new Preview(target);
+  const preview = new Preview(target, onlyMissing);
+  const sift = onlyMissing ? preview.add.bind(preview) : undefined;
   try {
     for await (const source of sources) {
-      for await (const { keyspace, path } of rebuild(target, source, options)) {
-        await preview.add(keyspace);
-        files.push({ path });
+      for await (const { keyspace, path } of rebuild(target, source, options, sift)) {
+        if (!onlyMissing) await preview.add(keyspace);
+        files.push({ path, onlyMissing });
       }
     }
     if (flushes) await preview.addFlush(pattern);
@@ -56,7 +59,8 @@ export async function prepareUndo(
         quote(key.subarray(0, KEY_BYTES_SHOWN)) + (database === 0 ? '' : ` in database ${database}`),
     );
     const line = `${count.toLocaleString('en-US')} keys ${TITLES[kind]}${names.length > 0 ? `, such as ${names.join(', ')}` : ''}`;
-    if (kind === 'change' && count > 0) return `${line}; they lose their later writes, unless --match leaves them out`;
+    if (kind === 'change' && count > 0) return `${line}; they lose their later writes, unless you use --only-missing`;
+    if (onlyMissing) return line.replace(TITLES.same, 'exist, and stay as they are');
     return kind === 'go' && !flushes ? `${line}; keys that were created later stay without --flush` : line;
   });
   const load = async (): Promise<number> => {
@@ -68,7 +72,7 @@ export async function prepareUndo(
     lines,
     shortage: isForced ? null : await findShortage(target, files, flushes && pattern === null),
     run: (layout = { rules: [] }) =>
-      restore(target, { layout, load, flushes: false, isPartial: pattern !== null, isForced }),
+      restore(target, { layout, load, flushes: false, isPartial: pattern !== null || onlyMissing, isForced }),
   };
 }
 

@@ -113,6 +113,8 @@ export function deletionText({ atMs, command, isUndoable, keys, pattern, times }
     ...(pattern === undefined ? [] : ['--match', shellWord(pattern)]),
     ...(isSwap ? ['--flush'] : []),
     ...(server === undefined ? [] : ['--standalone', shellWord(server)]),
+    // A key that is written after a flush has begun anew, as a counter does, so there its old value must return.
+    ...(command === 'DEL' ? ['--only-missing'] : []),
   ];
   return `KEYS ${what} UNDO ${undo.join(' ')}`;
 }

@@ -355,6 +355,7 @@ export const ROUTES = {
       v.minValue(0, 'must be after 1970'),
     ),
     match: v.optional(FILLED_TEXT),
+    onlyMissing: v.optional(v.boolean(), false),
     flush: v.optional(v.boolean(), false),
     force: v.optional(v.boolean(), false),
   }),
@@ -522,7 +523,7 @@ export const ALL_ROUTES = {
     verb: v.picklist(['groups switch', 'settings set', 'shape', 'backups restore']),
     args: v.array(v.string()),
     options: v.record(
-      v.picklist(['to', 'force', 'server', 'proxy', 'groups', 'replicas', 'at', 'match', 'flush']),
+      v.picklist(['to', 'force', 'server', 'proxy', 'groups', 'replicas', 'at', 'match', 'onlyMissing', 'flush']),
       v.union([v.string(), v.boolean()]),
     ),
     dryRun: v.boolean(),

@@ -15,6 +15,7 @@ export interface Undo {
   readonly atMs: number;
   /** A pattern as for SCAN; null for all keys. */
   readonly pattern: string | null;
+  readonly onlyMissing?: boolean;
   readonly flushes: boolean;
   readonly isForced: boolean;
 }

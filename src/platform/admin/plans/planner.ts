@@ -215,12 +215,14 @@ export class Planner {
   }
 
   async undo(cluster: ClusterRecord, undo: Undo): Promise<Plan> {
+    if (undo.onlyMissing && undo.flushes) throw new Problem('invalid', '--only-missing does not go with --flush');
     const { world } = this.platform;
     refuseDualWrite(await new Control(world.timers, cluster).view());
     const preview = await this.briefly(PREVIEW_MS_MAX, (scratch, signal) =>
       loadInProcess(world, { cluster, scratch, undo, isPreview: true }, signal, () => undefined),
     );
-    const keys = undo.pattern === null ? 'all keys' : `the keys that match ${printable(undo.pattern)}`;
+    const which = undo.onlyMissing ? 'missing keys' : 'keys';
+    const keys = undo.pattern === null ? `all ${which}` : `the ${which} that match ${printable(undo.pattern)}`;
     const steps: Step[] = [{ does: 'go-back', ...undo, text: `bring ${keys} back to ${timeText(undo.atMs)}` }];
     const warnings = preview?.lines ?? ['there is no preview, because the history could not be read in time'];
     return this.complete('undo', cluster, unchanged(cluster), steps, warnings);

@@ -62,7 +62,7 @@ export async function restoreFiles(
   paths: readonly string[],
   options: VerbOptions,
 ): Promise<void> {
-  if ((options.at ?? options.match) !== undefined) return restoreChosen(context, paths, options);
+  if ((options.at ?? options.match ?? options.onlyMissing) !== undefined) return restoreChosen(context, paths, options);
   const inputs = await inputsOf(context, paths, options);
   const target = await targetOf(context, options);
   const { world } = target;
@@ -101,7 +101,7 @@ export async function restoreFiles(
   if (refused.length > 0) throw new Failure(EXIT.refused, ['these settings were left out:', ...refused].join('\n  '));
 }
 
-/** With `--at` or `--match`, a restore shows first what it would do. */
+/** With `--at`, `--match` or `--only-missing`, a restore shows first what it would do. */
 async function restoreChosen(context: VerbContext, paths: readonly string[], options: VerbOptions): Promise<void> {
   const { at, backup } = valuesOf(options);
   if (
@@ -111,8 +111,11 @@ async function restoreChosen(context: VerbContext, paths: readonly string[], opt
   )
     throw new Failure(
       EXIT.usage,
-      '--at takes no backup, and neither it nor --match goes with --with-settings or lost writes',
+      '--at takes no backup, and neither it, --match nor --only-missing goes with --with-settings or lost writes',
     );
+  const onlyMissing = options.onlyMissing === true;
+  if (onlyMissing && (options.flush === true || options.replace === true))
+    throw new Failure(EXIT.usage, '--only-missing goes with neither --flush nor --replace');
   const inputs = at === undefined ? await inputsOf(context, paths, options) : [];
   const target = await targetOf(context, options);
   await hasKeys(target).catch(askForPassword(options, 'the proxy', '--proxy-password-file'));
@@ -137,6 +140,7 @@ async function restoreChosen(context: VerbContext, paths: readonly string[], opt
   const prepared = await prepareUndo(target, sources, {
     ...rebuildOptions(options, folder.path),
     flushes: options.flush === true,
+    onlyMissing,
     isForced: options.force === true,
   });
   context.say([`back to ${origin}:`, ...prepared.lines].join('\n  '));

@@ -64,7 +64,8 @@ export const DUMP_VERBS: readonly (Heading | Verb)[] = [
     options: [
       ['--at <time>', 'in place of a backup: the keys as they were at 14:20, at 2027-01-31T14:20:05Z, or 10m ago'],
       ['--match <pattern>', "only the keys that match, as in 'cart:*'; all others stay"],
-      ['--yes', 'with --at or --match: do not ask'],
+      ['--only-missing', 'only the keys that do not exist now; no key is overwritten'],
+      ['--yes', 'with --at, --match or --only-missing: do not ask'],
       ['--backup <name>', "in place of a file: a scheduled backup of slotcache node, or 'latest'"],
       ['--with-settings', 'also restore users, settings, slot rules and database modes'],
       ['--proxy <address>', 'the proxy that gets the keys (default: a registered one)'],
@@ -121,8 +122,9 @@ async function restore(context: VerbContext, options: VerbOptions): Promise<void
 
 async function undoManaged({ admin, name }: ManagedCluster, options: VerbOptions): Promise<void> {
   const { at, match } = valuesOf(options);
+  const onlyMissing = options.onlyMissing === true;
   const second = (await import('./undo')).secondOf(at!, realClock.wallMs());
-  const wanted = { name, at: timeText(Math.round(second * SECOND_MS)), match };
+  const wanted = { name, at: timeText(Math.round(second * SECOND_MS)), match, onlyMissing };
   const request = api('POST /plans/undo', { ...wanted, flush: options.flush === true, force: options.force === true });
   return planAndRun(admin, request, options);
 }
