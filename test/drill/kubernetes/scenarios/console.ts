@@ -54,7 +54,9 @@ async function lookAndSwitch(release: Release, call: (path: string, body?: objec
   const { nodes, problems, runningCount } = await call(CLUSTER);
   assert.deepEqual([problems, runningCount], [[], count]);
   assert.match(JSON.stringify(await call(`${CLUSTER}/keys/show`, { key: 'greeting' })), /hello/);
-  for (const path of ['hot-keys', 'slow-commands']) assert.deepEqual((await call(`${CLUSTER}/${path}`)).missing, []);
+  // A proxy reports its load only after somebody has asked for it.
+  for (const path of ['hot-keys', 'slow-commands'])
+    await insist(`all nodes are in ${path}`, async () => (await call(`${CLUSTER}/${path}`)).missing.length === 0);
 
   const masterIn = (all: any[]): string => all.find(({ group, role }) => group === 1 && role === 'master')?.id;
   await call('/changes', { verb: 'groups switch', args: ['1'], options: {}, dryRun: false });
