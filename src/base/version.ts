@@ -1,7 +1,7 @@
 /**
  * The version of this package; a test compares it with package.json.
  */
-export const VERSION = '0.5.0';
+export const VERSION = '0.6.0';
 
 /**
  * The Redis version that clients see, unless `redis-version` sets another. Clients choose features by it, so it is the
