@@ -85,7 +85,7 @@ async function checkRights({ testbed }: Stage, client: Redis): Promise<void> {
   const entries = await testbed.call('GET /audit', { by: 'support', count: 100 });
   const inputs = {
     find: { pattern: 'card', database: 3 },
-    show: card,
+    show: { ...card, count: 100 },
     expire: { ...card, seconds: 'never' },
     delete: card,
   };
@@ -106,7 +106,7 @@ async function showTraffic({ testbed, visitor }: Stage, client: Redis): Promise<
   await visitor.go('clusters/shop/clients');
   await visitor.sees('checkout');
   await visitor.inspect('clients');
-  await expect.poll(() => testbed.cachectl('clusters clients shop')).toMatch(/checkout +default .* EVALSHA/);
+  await expect.poll(() => testbed.cachectl('clusters clients shop')).toMatch(/default +checkout .* EVALSHA/);
   await until('traffic in both directions', async () => {
     const { lines } = await testbed.call('GET /clusters/{cluster}/series', {
       ...SHOP,
