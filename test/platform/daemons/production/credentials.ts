@@ -67,7 +67,7 @@ async function addUser(stage: Stage): Promise<void> {
   await visitor.fill({ User: 'reports', Access: 'read', Keys: 'key:*', Password: PASSWORD });
   await visitor.inspect('user-dialog');
   expect(await visitor.page.locator('body').innerText()).not.toContain(PASSWORD);
-  await submit(stage, 'Set user');
+  await submit(stage, 'Add user');
   await visitor.sees('key:*');
   const { address, port } = (await testbed.cluster('shop')).nodes.find(({ kind }) => kind === 'proxy')!;
   const url = (await stage.url()).replace(/default:.*/, `reports:${encodeURIComponent(PASSWORD)}@${address}:${port}`);
