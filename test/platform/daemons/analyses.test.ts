@@ -77,7 +77,9 @@ async function beginWaiting(): Promise<[string, Node]> {
   await delaySnapshots(600);
   const replicas = await nodesIn('replica');
   const syncs = (): Promise<string[]> =>
-    Promise.all(replicas.map(async (node) => /sync_full:\d+/.exec(await ask(node, 'INFO stats'))![0]));
+    Promise.all(
+      replicas.map(async (node) => String((await ask(node, 'INFO commandstats')).match(/_p?sync:calls=\d+/g))),
+    );
   const before = await syncs();
   const { id } = await json<AnalysisRecord>('analyses run shop --no-wait');
   const asked = await until('a replica is asked', async () => {

@@ -80,6 +80,8 @@ test('a cache evicts only if that is accepted, and its own full backup fits an e
   await testbed.cachectl(`clusters create pages --when-full evict ${SMALL}`);
   const { client, fill } = await open('pages');
   await fill('page', 3 * KEYS);
+  // A cache evicts before a write, so its last value may lie beyond the limit until the next one.
+  await client.command('SET', 'small', 1);
   const own = await backUp('pages');
   expect(await refusalOf(`clusters restore pages ${backup} --yes`)).toContain('accept evictions (--force)');
   const smaller = `clusters backups restore ${await backUp('shop')} small --when-full evict --maxmemory 16mb --dry-run`;
