@@ -15,6 +15,8 @@ const SHORT_FORMS: Readonly<Record<string, Sizes>> = {
   'configs-down': { seconds: 7 },
   'long-command': { seconds: 4 },
   paused: { rounds: 1, seconds: 4 },
+  // After so short a pause, no client may be closed.
+  'proxy-paused': { rounds: 1, seconds: 1 },
   sigterm: { rounds: 1 },
   'crash-attested': { rounds: 1 },
   silent: { rounds: 1, seconds: 0 },

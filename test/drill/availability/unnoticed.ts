@@ -1,5 +1,6 @@
 /**
  * Scenarios that clients may notice only as a delay: there must be no failover, no error and no lost job.
+ * Only a proxy that has not run for three seconds closes its clients, as docs/reference/proxy.md says.
  */
 import { spawn } from 'node:child_process';
 import { mkdirSync, rmSync } from 'node:fs';
@@ -98,6 +99,8 @@ export const longCommand: Scenario = async (trial, { seconds = 10 }) => {
   trial.time(`${LONGEST_WAIT} of another group`, workload.longestGapMs(startMs, others), UNDISTURBED_MS);
 };
 
+const CLOSING_PAUSE_SECONDS = 3;
+
 export const paused = pauseOf(({ all }) => all);
 export const proxyPaused = pauseOf(({ proxies }, round) => [proxies[round % proxies.length]]);
 
@@ -108,6 +111,7 @@ function pauseOf(victimsOf: (cluster: Cluster, round: number) => readonly Node[]
       const victims = victimsOf(cluster, round);
       trial.note(`pause ${round}`);
       await Promise.all(shuffled(victims, trial.random).map((node) => node.freeze()));
+      const pausedMs = performance.now();
       await sleep(1000 * seconds);
       trial.expect(
         victims.every(({ state }) => state === 'T'),
@@ -116,6 +120,13 @@ function pauseOf(victimsOf: (cluster: Cluster, round: number) => readonly Node[]
       for (const node of shuffled(victims, trial.random)) node.thaw();
       const thawedMs = performance.now();
       await trial.settle();
+      if (seconds >= CLOSING_PAUSE_SECONDS)
+        trial.ledger.allowances.push({
+          groups: cluster.groups,
+          fromMs: pausedMs,
+          toMs: performance.now(),
+          allows: ({ kind, text }) => kind === 'errors' && text.startsWith('the connection is closed'),
+        });
       trial.time(`${LONGEST_WAIT} after a pause of ${seconds} s`, workload.longestGapMs(thawedMs));
     }
     // A config server that was paused holds its opinions back for this time, so a needless failover could come late.
