@@ -203,9 +203,9 @@ test('a replica stays while writes need it, and a master until it has a successo
     await pods.runFor(500);
     first.kill();
     await pods.runUntil(() => pods.view.group(1)!.master!.id !== idOf(first));
-    expect(await shape(pods, { replicas: 0, limitMs: 0 })).toMatch(/^4 .*has no successor/);
+    expect(await shape(pods, { replicas: 0, limitMs: 0, usesOrdinals: true })).toMatch(/^4 .*has no successor/);
     await pods.run(first);
-    expect(await shape(pods, { replicas: 0 })).toBe('done');
+    expect(await shape(pods, { replicas: 0, usesOrdinals: true })).toBe('done');
     expect([layoutOf(pods), await pods.values()]).toEqual(['1024/1', ['first']]);
   }));
 
