@@ -70,7 +70,7 @@ export class AppendOnly implements JournalSink {
   private logDelayAtMs = -Infinity;
   private readonly clock: AwakeClock;
   /** When a sync last ended, or was seen not to be under way. */
-  private syncMovedMs = 0;
+  private syncMovedMs = Infinity;
   /** The replication offset at the end of the file. */
   private writtenStreamOffset = NO_OFFSET;
   /** The next increment, during the change to it; see `beginSwitch`. */
@@ -501,7 +501,8 @@ export class AppendOnly implements JournalSink {
   /** Called several times a second: repeats failed writes, and syncs under `everysec`. */
   tick(): void {
     const nowMs = this.clock.nowMs();
-    if (!this.isSyncUnderWay) this.syncMovedMs = nowMs;
+    // A sync that is under way at the first tick counts from then.
+    this.syncMovedMs = this.isSyncUnderWay ? Math.min(this.syncMovedMs, nowMs) : nowMs;
     this.health.setHung(nowMs - this.syncMovedMs > HUNG_SYNC_MS);
     if (this.current === null || this.health.hasFailed || this.isSwitching) return;
     if (this.health.writeFailure !== null) this.tryCommit();

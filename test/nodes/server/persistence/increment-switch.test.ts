@@ -2,8 +2,8 @@
  * The change from one increment to the next while the disk is slow: clients that wrote wait for their replies, other
  * clients do not, and acknowledged writes are never lost.
  */
-import { afterEach, expect, test } from 'vitest';
-import { Random } from '../../../../src/base';
+import { afterEach, expect, test, vi } from 'vitest';
+import { Random, realClock, realTimers } from '../../../../src/base';
 import type { Client } from '../../../../src/net';
 import type { SimulatedDisk } from '../../../../src/testing/disk';
 import { endAll, simulatedDisk, StoredNode, type Settings } from './stored-node';
@@ -131,6 +131,17 @@ test('a client that ends its connection still gets its replies, unless it is kil
   await settle(stage);
   expect(leaving.map(({ value }) => value)).toEqual(['OK', 'OK']);
   expect(await stage.node.say('EXISTS a b c')).toBe(3);
+});
+
+test('a sync that is under way at the first tick is not hung, however old the process is', async () => {
+  // Only the test ticks.
+  using _timers = vi.spyOn(realTimers, 'every').mockReturnValue(() => undefined);
+  const clock = { wallMs: () => realClock.wallMs(), monotonicMs: () => realClock.monotonicMs() + 60_000 };
+  const node = await StoredNode.start({ dir: '/data', appendonly: 'yes' }, { files: simulatedDisk(), clock });
+  const { appendOnly } = node.node.persistence;
+  using _sync = vi.spyOn(appendOnly, 'isSyncUnderWay', 'get').mockReturnValue(true);
+  appendOnly.tick();
+  expect(await node.say('SET a 1')).toBe('OK');
 });
 
 test('replies that CLIENT REPLY turned off are not sent later', async () => {
