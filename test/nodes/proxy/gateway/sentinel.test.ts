@@ -49,6 +49,11 @@ test.each(['port', 'sentinel'] as const)('a tenant that asks at the %s follows t
 
   const [, named] = (await master.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster')) as string[];
   const [first, second] = pair[0].port === Number(named) ? pair : [pair[1], pair[0]];
+  // A listener hears only of changes, so the second gateway must have met the first one.
+  const asking = new Redis({ host, port: second.port, username: 'ada', password: 'right' });
+  onTestFinished(() => asking.disconnect());
+  await expect.poll(() => asking.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster')).toEqual([host, named]);
+  await expect.poll(() => asking.call('SENTINEL', 'SENTINELS', 'mymaster')).toHaveLength(1);
   const listener = new TextClient(second[kind]);
   await listener.ask('AUTH ada wrong', 'WRONGPASS');
   await listener.ask('AUTH ada right; SUBSCRIBE +switch-master other', ':2');
