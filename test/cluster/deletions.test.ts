@@ -158,8 +158,8 @@ test('the history of a cluster reaches as far back as that of each group with sl
     expect(reachWith(10, 10, null, null, 10)).toBeNull();
   }));
 
-test.each(['', ' --only-missing'])('the undo of a drop overwrites no key, also in an older event: "%s"', (option) => {
-  expect(eventSentence(`KEYS DROP 5 UNDO slotcache backups restore --at 1Z${option}`)).toMatch(
+test('the sentence of a drop ends with the whole command of its undo', () => {
+  expect(eventSentence('KEYS DROP 5 UNDO slotcache backups restore --at 1Z --only-missing')).toMatch(
     /run: slotcache backups restore --at 1Z --only-missing$/,
   );
 });

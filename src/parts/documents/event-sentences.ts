@@ -91,12 +91,7 @@ const SENTENCES: readonly (readonly [pattern: string, sentence: string])[] = [
   ['KEYS FLUSH _ (*)', '$2 deleted keys, $1 in all.'],
   ['KEYS SWAP _ (*) UNDO *', '$2 swapped keys, $1 in all. To undo it, run: $3'],
   ['KEYS SWAP _ (*)', '$2 swapped keys, $1 in all.'],
-  [
-    'KEYS DROP _ UNDO * --only-missing',
-    'DEL or UNLINK made the number of keys drop by $1. To undo it, run: $2 --only-missing',
-  ],
-  // Older events lack the option.
-  ['KEYS DROP _ UNDO *', 'DEL or UNLINK made the number of keys drop by $1. To undo it, run: $2 --only-missing'],
+  ['KEYS DROP _ UNDO *', 'DEL or UNLINK made the number of keys drop by $1. To undo it, run: $2'],
   ['KEYS DROP _', 'DEL or UNLINK made the number of keys drop by $1.'],
   ['RESTORE BEGIN', 'A restore began.'],
   ['RESTORE END', 'The restore ended.'],
