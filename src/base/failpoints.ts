@@ -27,7 +27,7 @@ export const FAILPOINTS = [
   'leftovers-forgotten-by-new-master', 'lost-master-stays-client', 'lost-writes-block-demotion', 'lower-offset-chosen',
   'master-not-forced', 'minority-is-enough', 'mode-change-unfenced', 'move-limits-fixed', 'move-not-saved',
   'moving-keys-counted', 'named-target-ignored', 'no-check-quorum', 'no-group-lease', 'no-pre-vote',
-  'old-proxy-admitted', 'own-stall-counts', 'pending-serves', 'plan-without-basis', 'promote-before-lease-expiry',
+  'own-stall-counts', 'pending-serves', 'plan-without-basis', 'promote-before-lease-expiry',
   'proxies-not-waited', 'proxy-ignores-lapsed-lease', 'proxy-reports-ignored', 'proxy-stops-without-lease',
   'queued-exec-not-judged', 'quorum-not-awaited', 'read-before-applied', 'read-before-own-term', 'read-without-quorum',
   'readiness-ignores-view', 'reads-without-lease', 'recovery-keeps-low-version', 'replay-checks-limits',

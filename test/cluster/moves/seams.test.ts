@@ -215,3 +215,17 @@ slowTest('the source sends nothing to a node that is not the one of its view', (
     expect(keysAt(stage, 2)).toBe(0);
   }),
 );
+
+test('a move holds no writes back while a proxy that has died may still have an older view', () =>
+  play({}, async (stage) => {
+    await stage.viaProxy('SET {t}a 1');
+    stage.proxies[1].kill();
+    await stage.ask('SLOTS', 'MOVE', SLOT, 2);
+    for (let ms = 0; ms < 300; ms += 5) {
+      await stage.runFor(5);
+      expect(stage.view.heldMove).toBeNull();
+    }
+    expect(JSON.stringify(await stage.ask('MOVE', 'LIST'))).toContain('has not taken the view');
+    await stage.awaitMoves();
+    expect(keysAt(stage, 2)).toBe(1);
+  }));

@@ -133,8 +133,7 @@ export class Attempt {
     if (lagMs < 0) return `group ${move.target} has not confirmed the copy yet`;
     if (lagMs > share * this.holdLimitMs) return `group ${move.target} lags by ${lagMs} ms`;
     if (view.heldMove !== null) return 'another move is being handed over';
-    const proxies = isFailpointOn('old-proxy-admitted') ? '' : context.proxyBlocker(view.version);
-    return context.pairBlocker(move.source, move.target) || proxies;
+    return context.pairBlocker(move.source, move.target) || context.proxyBlocker(view.version);
   }
 
   private advanceHold(): void {

@@ -5,8 +5,8 @@ import { expectFound } from '../expect-found';
 import { FAILOVER_MUTANTS, MUTANTS } from './mutants';
 import { simulateMoves } from './simulation';
 
-test.each(rounds([], MUTANTS))('$name breaks $breaks', ({ aim, breaks, name, seeds }) =>
-  expectFound(name, breaks, (seed) => simulateMoves(seed, { aim, failovers: [] }), seeds),
+test.each(rounds([], MUTANTS))('$name breaks $breaks', ({ aim, breaks, name }) =>
+  expectFound(name, breaks, (seed) => simulateMoves(seed, { aim, failovers: [] })),
 );
 
 test.each(rounds(FAILOVER_MUTANTS.slice(0, 1), FAILOVER_MUTANTS))('$name breaks $breaks', (mutant) =>

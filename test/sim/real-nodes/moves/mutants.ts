@@ -3,12 +3,11 @@ import type { Failpoint } from '../../../../src/base/failpoints';
 import type { MasterFault } from './failovers';
 import type { Aim } from './nemesis';
 
-export const MUTANTS: readonly { name: Failpoint; breaks: RegExp; aim?: Aim; seeds?: number[] }[] = [
+export const MUTANTS: readonly { name: Failpoint; breaks: RegExp; aim?: Aim }[] = [
   { name: 'slots-not-held', breaks: /M[2348]/ },
   { name: 'moving-keys-counted', breaks: /M4/ },
   { name: 'queued-exec-not-judged', breaks: /M[12]/ },
   { name: 'arriving-expires-by-itself', breaks: /M2/ },
-  { name: 'old-proxy-admitted', breaks: /M8/, seeds: [12, 24, 36] },
   { name: 'give-before-proxies-settled', breaks: /M[48]/, aim: { fault: 'slow', moment: 'copy', victim: 'proxy' } },
   { name: 'hold-acked-before-drained', breaks: /M[48]/, aim: { fault: 'slow', moment: 'copy', victim: 'proxy' } },
   { name: 'give-without-seal', breaks: /M[1-4]/, aim: { fault: 'cut link', moment: 'hold' } },
