@@ -95,7 +95,7 @@ export class Availability {
   checkReply(proxy: Process, tag: string, error: string | null, waitedMs: number): void {
     const { cluster } = this;
     if ((error === null && waitedMs <= REPLY_MS_MAX) || this.excuses(proxy, tag)) return;
-    if (error?.includes('a closed connection') === true && this.stalledProxies.has(proxy)) return;
+    if (error?.includes('a closed connection') === true && this.mayCloseClients(proxy)) return;
     const client = `a client of ${proxy.name} for {${tag}} in group ${cluster.ownerOf(tag)}`;
     demand(error === null, 'available', () => `${client} gets ${error}`);
     const groups = this.hasDualWrite ? GROUPS : this.groupsOf(tag);
@@ -166,6 +166,13 @@ export class Availability {
     const hasNewMaster = GROUPS.some((group) => this.countOf(group, 'master', 'change', 'stop') > 0);
     if (this.hasDualWrite && this.delaysMs.has(proxy) && hasNewMaster) return true;
     return this.hasDualWrite && this.harmed.has(this.cluster.external);
+  }
+
+  /** A proxy without config servers sends its clients to a sibling once its view has become too old for a master. */
+  private mayCloseClients(proxy: Process): boolean {
+    const isViewOld =
+      this.routes.size > 0 || GROUPS.some((group) => this.countOf(group, 'master', 'change', 'stop') > 0);
+    return this.stalledProxies.has(proxy) || (this.uninformed.has(proxy) && isViewOld);
   }
 
   private isHealthy(group: number): boolean {

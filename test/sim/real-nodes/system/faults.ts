@@ -26,7 +26,8 @@ export const FAULTS = {
   'attested kill': {
     causes: FAILOVER,
     begin(scene) {
-      death('process').begin(scene);
+      // A machine without power refuses no connection, so its master is not missed any sooner.
+      if (scene.victim.machine.isUp) death('process').begin(scene);
       attest(scene);
     },
   },

@@ -24,7 +24,9 @@ test('a failover in a move, and a dual write, break no promise', async () => {
 // In the fourth, a server closes the connection of a blocked client while the network is cut.
 // In the fifth, the reset of a connection is lost in a partition, and a read still waits when all else is well again.
 // In the sixth, all lose power just after a database has become whole, and then the config servers lose their disks.
-const SEEDS = [2118, 830896442, 839248394, 844318498, 942502782, 117667359];
+// In the seventh, a slot moves while a proxy is cut off from the config servers.
+// In the eighth, an agent attests the death of a master whose machine has lost power.
+const SEEDS = [2118, 830896442, 839248394, 844318498, 942502782, 117667359, 404248008, 404248029];
 test.each(rounds([], SEEDS))('seed %i breaks no promise', async (seed) => {
   expect((await simulateSystem(seed)).fault).toBeNull();
 });
