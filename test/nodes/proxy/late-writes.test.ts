@@ -113,6 +113,30 @@ test('a pause drops the write of a client that has left, and a short stall close
     expect([stayed.isClosed, await stage.viaProxy('GET n')]).toEqual([true, ['1']]);
   }));
 
+test('after a long stall, a job is delivered or put back, and no later command of its client runs', () =>
+  scene(async (stage) => {
+    await stage.viaProxy('XGROUP CREATE {t}stream g 0 MKSTREAM');
+    const takes = [
+      'BLMOVE {t}moved {t}taken LEFT LEFT 0',
+      'XREADGROUP GROUP g c NOACK BLOCK 0 STREAMS {t}stream >',
+      'BLPOP {t}popped 0',
+      'BLMOVE {t}empty {t}taken LEFT LEFT 0',
+    ];
+    const clients = [];
+    for (const take of takes) clients.push(await open(stage, `${take}\r\nSET k early\r\n`));
+    stage.proxies[0].pause(4000);
+    await stage.tell(stage.proxies[1], 'RPUSH {t}moved job', 'XADD {t}stream * f job', 'RPUSH {t}popped job');
+    for (const client of clients) client.send('SET k late\r\n');
+    await stage.runFor(4500);
+    expect(clients.map(({ text, isClosed }) => [text.endsWith('job\r\n') || text, isClosed])).toEqual([
+      [true, true],
+      [true, true],
+      ['', true],
+      ['', true],
+    ]);
+    expect(await stage.viaProxy('LRANGE {t}popped 0 -1', 'GET k')).toEqual([['job'], 'first']);
+  }));
+
 test('an isolated proxy closes its clients and names no master, but not if only the config servers are down', () =>
   scene(async (stage) => {
     const [proxy] = stage.proxies;

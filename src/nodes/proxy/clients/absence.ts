@@ -46,7 +46,7 @@ export class Absence {
     const gapMs = this.noteAwake(nowMs);
     // In the test kit, a breakpoint stops the clients too.
     if (gapMs < LONG_STALL_MS || world.trustsClock === true) return;
-    this.close([...sessions.values()], `The proxy has not run for ${Math.round(gapMs)} ms`);
+    this.close([...sessions.values()], `The proxy has not run for ${Math.round(gapMs)} ms`, closeAfterStall);
   }
 
   /** Takes back the commands of a turn in which the process has stalled. Retries sends them if their clients are still there. */
@@ -110,11 +110,21 @@ export class Absence {
     for (const link of this.node.pinned.all) if (link.owed > 0) link.close();
   }
 
-  private close(sessions: readonly Session[], reason: string | null): void {
+  private close(sessions: readonly Session[], reason: string | null, end = kill): void {
     if (reason !== null && sessions.length > 0)
       this.node.world.log('warning', `${reason}, so it closes ${sessions.length} clients`);
-    for (const session of sessions) session.kill();
+    for (const session of sessions) end(session);
   }
+}
+
+function kill(session: Session): void {
+  session.kill();
+}
+
+/** A job of BLMOVE or XREADGROUP would otherwise stay taken until the application looks for abandoned ones. */
+function closeAfterStall(session: Session): void {
+  if (session.blocked?.isIrrevocable === true) session.closeWhenAnswered();
+  else session.kill();
 }
 
 function usesData({ isSubscriber, lastSpec, transaction }: Session): boolean {

@@ -82,6 +82,8 @@ const TURN_OUTPUT_BYTES_UNCHECKED = 1024 * 1024;
 export interface BlockingTask {
   /** Whether a server has the command. */
   readonly isSent: boolean;
+  /** Whether the server may have given it a job that the proxy cannot put back. */
+  readonly isIrrevocable?: boolean;
   /** CLIENT UNBLOCK. Without an error, the reply is that for a timeout. */
   unblock(error: string | null): void;
   /** The rules of a user have changed. */

@@ -33,6 +33,8 @@ const ID_BYTES = 42;
 const SLICE_MS = 250;
 /** The position of the timeout, if it is not the last argument. */
 const TIMEOUT_AT: Readonly<Record<string, number>> = { BLMOVEM: 5, BLMPOP: 1, BZMPOP: 1 };
+/** The commands whose elements can be put back. */
+const POPS = /POP(?:MIN|MAX)?$/;
 const keyPositions = new KeyPositions();
 
 export function block(call: LocalCall): void {
@@ -94,6 +96,10 @@ class BlockedCommand implements BlockingTask {
 
   get isSent(): boolean {
     return this.link !== null;
+  }
+
+  get isIrrevocable(): boolean {
+    return this.isSent && this.spec.isWrite && !POPS.test(this.spec.name);
   }
 
   attempt(): void {
@@ -284,7 +290,7 @@ function restorePopped(
 
 /** The commands that undo a pop with this reply; none if nothing was popped. */
 function inverseOf({ name }: CommandSpec, args: ReceivedCommand, reply: Uint8Array): Uint8Array[] {
-  const [key, ...popped] = /POP(?:MIN|MAX)?$/.test(name) ? elementsOf(reply) : [];
+  const [key, ...popped] = POPS.test(name) ? elementsOf(reply) : [];
   if (popped.length === 0) return [];
   const isLeft =
     name === 'BLMPOP'
