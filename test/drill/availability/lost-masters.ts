@@ -2,8 +2,8 @@
  * Scenarios in which masters crash or go silent. Each loss must cause one failover in time, and other groups must get no
  * error.
  *
- * In the group itself, commands in flight have an unknown outcome. Replication is asynchronous, so the last writes may be
- * lost, and a job whose removal was lost is delivered again. No write may run twice.
+ * In the group itself, commands in flight have an unknown outcome, so a job that was just being taken may reach no consumer.
+ * No acknowledged write may be lost, and none may run twice.
  */
 import { askOf } from '../../harness/node';
 import { sleep } from '../../harness/until';
@@ -16,8 +16,8 @@ const CRASH_MS_MAX = 1000;
 const ATTESTED_CRASH_MS_MAX = 300;
 /** The time that a failover may take after `down-after-ms`. */
 const PROMOTION_MS_MAX = 1000;
-/** Writes that were acknowledged earlier than this before a fault must have reached the replica. */
-const LAG_MS_MAX = 500;
+/** A job that was added earlier than this before a fault must have reached its consumer. */
+const DELIVERY_MS_MAX = 500;
 /** A random delay, so that faults happen at different phases of the cluster's timers. */
 const JITTER_MS = 100;
 
@@ -93,7 +93,7 @@ async function outageMs(
   await workload.untilServed();
   trial.ledger.allowances.push({
     groups,
-    fromMs: struckMs - LAG_MS_MAX,
+    fromMs: struckMs - DELIVERY_MS_MAX,
     toMs: performance.now(),
     allows: isCostOfFailover,
   });
@@ -101,7 +101,5 @@ async function outageMs(
 }
 
 function isCostOfFailover({ kind, text }: Incident): boolean {
-  return kind === 'errors'
-    ? text.startsWith('UNKNOWNOUTCOME')
-    : ['lost writes', 'lost jobs', 'doubled jobs'].includes(kind);
+  return kind === 'errors' ? text.startsWith('UNKNOWNOUTCOME') : kind === 'lost jobs';
 }
