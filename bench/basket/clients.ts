@@ -28,7 +28,8 @@ export async function sendPipelines({ port }: ServerProcess, count: number, next
 
 /** Adds jobs to a queue of BullMQ, and lets a worker finish them. `count` must be a multiple of CLIENTS. */
 export async function runJobs({ port }: ServerProcess, count: number): Promise<void> {
-  const connection = { host: '127.0.0.1', port };
+  // ioredis would ask for notices of maintenance. No server here has them, and an error reply ends the bench.
+  const connection = { host: '127.0.0.1', port, maintNotifications: 'disabled' } as const;
   const queue = new Queue('bench', { connection, defaultJobOptions: { removeOnComplete: 1000 } });
   for (let added = 0; added < count; added += CLIENTS) {
     await Promise.all(Array.from({ length: CLIENTS }, (_, i) => queue.add('mail', { user: added + i })));
