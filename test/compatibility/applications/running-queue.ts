@@ -19,6 +19,7 @@ class Program {
     // Workers fork, so each program gets a process group that can be killed as one.
     this.child = spawn(program, args, { cwd, env: environmentFor(url), detached: true });
     for (const stream of [this.child.stdout, this.child.stderr]) stream.on('data', (text) => (this.output += text));
+    this.child.on('exit', (code, signal) => (this.output += `\nended with ${signal ?? code}`));
     this.child.stdin.on('error', (error) => (this.output += error.message));
   }
 
