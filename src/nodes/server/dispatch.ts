@@ -190,6 +190,7 @@ export class Dispatch {
     if (session.isAtDirectPort && this.endsAtDirectPort(session, spec, args)) return;
     const flags = (spec.flags & FLAG_RUNS_SCRIPT) === 0 ? spec.flags : this.prepareForScript(spec, args, transaction);
     if (node.gate !== null) {
+      if (session.isAtDirectPort) node.directPort!.dismissals.noteCommand(session, spec, flags);
       const refusal = node.gate.reasonAgainst(spec, transaction, flags);
       if (refusal !== null) {
         this.reject(session, spec, session.followsRedirects ? this.asRedirect(refusal) : refusal);

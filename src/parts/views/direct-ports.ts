@@ -18,6 +18,7 @@
  *   0    The former master becomes a replica, and dismisses its clients. The successor dismisses those that have used it as a
  *        replica. The ports of both stay open. The proxies answer with the successor.
  *   1 N  The dismissed clients are closed (`closeMs`). The proxies publish the switch (`publishSwitchMs`).
+ *        A client that hears it late may return to the former master. Its first write there dismisses it again.
  *
  * A failover
  *        Before it, the connections to a dead master break. A master that is only cut off loses its lease, lets all commands

@@ -100,6 +100,7 @@ export class DirectPort {
     else this.isServing = false;
     const hasWaitedTooLong = this.waitsSinceMs !== null && nowMs - this.waitsSinceMs >= WAIT_MS_MAX;
     if (verdict === 'leave' || hasWaitedTooLong) this.leave(hasServedOn ? 0 : DIRECT_DELAYS.closeMs);
+    this.dismissals.dismissMisled();
   }
 
   /** A replica stops serving until its view is confirmed. This runs when it gets the note of its master, or may have missed it. */

@@ -7,8 +7,11 @@
  * A client that has sent WATCH is not closed yet, because ioredis would send the rest of its transaction on a new connection
  * that watches nothing. It may read single keys until its EXEC, which fails, so that it begins again with WATCH. After
  * LINGER_MS it is *overdue*: its reads fail too, and its first error closes it.
+ *
+ * A client that writes or publishes at a replica is *misled*: it takes the replica for the master, and is dismissed too. It may
+ * have come back to the former master just before it heard of a switch. The pool of Jedis would keep such a connection for ever.
  */
-import { FLAG_READONLY, type CommandSpec } from '../../../commands';
+import { FLAG_MAY_REPLICATE, FLAG_READONLY, FLAG_WRITE, type CommandSpec } from '../../../commands';
 import { DIRECT_DELAYS } from '../../../parts/views';
 import type { DataNode } from '../data-node';
 import { REACHES } from '../moves/command-slots';
@@ -20,6 +23,7 @@ const WATCH_LOST = 'TRYAGAIN this server no longer has this role; send UNWATCH, 
 
 export class Dismissals {
   private readonly overdue = new WeakSet<Session>();
+  private readonly misled = new Set<Session>();
 
   constructor(private readonly node: DataNode) {}
 
@@ -36,6 +40,23 @@ export class Dismissals {
       this.limitLingering(session);
     }
     pauses.resumeAll();
+  }
+
+  /** Notes whether this command shows that its client is misled. `flags` include those that a script declares. */
+  noteCommand(session: Session, spec: CommandSpec, flags: number): void {
+    const needsMaster = (flags & (spec.family === 'pubsub' ? FLAG_MAY_REPLICATE : FLAG_WRITE)) !== 0;
+    if (needsMaster && this.node.states.isReadOnly) this.misled.add(session);
+  }
+
+  /** A client within MULTI stays, because it might send the rest of its transaction to the master. */
+  dismissMisled(): void {
+    if (this.misled.size === 0) return;
+    const due = [...this.misled].filter(({ transaction }) => transaction === null);
+    for (const session of due) this.misled.delete(session);
+    this.dismiss(
+      due.filter(({ closing }) => !closing),
+      0,
+    );
   }
 
   /** Answers the command of a dismissed client that has sent WATCH. Returns false if the command is to run as usual. */

@@ -198,6 +198,7 @@ export class CommandBridge {
         : misplaced;
     if ((flags & (FLAG_WRITE | FLAG_MAY_REPLICATE)) === 0) return null;
     if (this.isReadOnly) return 'ERR Write commands are not allowed from read-only scripts.';
+    if (this.session.isAtDirectPort) this.node.directPort!.dismissals.noteCommand(this.session, spec, flags);
     const excess = this.isReplay ? null : this.node.quotas?.refusalWithin(spec, this.encoder.command, !this.hasWritten);
     if (excess != null) return this.hasWritten ? interrupted(excess) : excess;
     if (!spec.isWrite || this.hasWritten || this.isReplay) return this.writeRefusal;

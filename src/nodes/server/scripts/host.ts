@@ -9,6 +9,7 @@ import type { Turn } from '../../../net';
 import type { ReceivedCommand } from '../../../resp';
 import type { Journal, Keyspace } from '../../../storage';
 import type { BackgroundTasks } from '../background-tasks';
+import type { Dismissals } from '../direct/dismissals';
 import type { Gate } from '../gate';
 import type { ScriptKeys } from '../moves/script-keys';
 import type { Pauses } from '../pauses';
@@ -33,6 +34,7 @@ export interface ScriptHost {
   readonly memory: { usedBytes(): number };
   readonly quotas: Pick<Quotas, 'refusalWithin'> | null;
   readonly moves: { readonly scriptKeys: ScriptKeys } | null;
+  readonly directPort: { readonly dismissals: Pick<Dismissals, 'noteCommand'> } | null;
   readonly blocking: Blocking;
   readonly pauses: Pauses;
   readonly tasks: BackgroundTasks;

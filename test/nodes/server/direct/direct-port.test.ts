@@ -195,6 +195,28 @@ test('a replica that is promoted closes its clients, so that they learn its new 
   await expect.poll(() => reader.status).toBe('end');
 });
 
+test('a client that takes a replica for the master is closed, but not a reader, and not within MULTI', async () => {
+  await using cluster = await start();
+  const port = directPortOf(cluster, '1 replica');
+  const [reader, queuer] = [once(port), once(port)];
+  await Promise.all([reader.get('k'), reader.eval("return redis.call('GET', 'k')", 0), reader.pfcount('k')]);
+  await queuer.multi({ pipeline: false });
+  await expect(queuer.set('k', '1')).rejects.toThrow('READONLY');
+  for (const [reply, ...words] of [
+    ['READONLY', 'SET', 'k', '1'],
+    ['READONLY', 'EVAL', "return redis.call('SET', 'k', '1')", '0'],
+    ['READONLY', 'EVAL', '#!lua\nreturn 1', '0'],
+    ['0', 'PUBLISH', 'news', 'x'],
+  ]) {
+    const misled = once(port);
+    expect(await misled.call(...(words as [string])).then(String, String)).toContain(reply);
+    await expect.poll(() => misled.status, { message: words.join(' ') }).toBe('end');
+  }
+  await expect(queuer.exec()).rejects.toThrow('EXECABORT');
+  await expect.poll(() => queuer.status).toBe('end');
+  expect(await reader.get('k')).toBeNull();
+});
+
 test('a replica that hears no config server stops serving before its master removes keys', async () => {
   const data = Object.fromEntries(Array.from({ length: 50 }, (_, i) => [`k${i}`, 'v']));
   await using cluster = await start({ groups: 2, data });
