@@ -11,6 +11,9 @@
  * - F4: all members had it before the faults, or the change of master was planned.
  * - F5: `write-quorum` or WAIT has confirmed it for more replicas than had it. With the default, any copy is left.
  * - F6: an undisturbed replica has it, and does not have a worse priority.
+ *
+ * A recovery of the config servers gives a slot back to its former group if no disk knows of the move. That is judged as a
+ * takeover too, so it breaks M2 unless the target has lost all its copies.
  */
 import type { ConfigState } from '../../../../src/nodes/config';
 import type { DataNode } from '../../../../src/nodes/server';
@@ -55,8 +58,13 @@ export class Takeovers {
     const { cluster } = this;
     const hasReturned = routesOutside(before.view.dualWrite) && !routesOutside(cluster.view.dualWrite);
     for (const server of cluster.servers) this.servers.add(server);
+    const isRecovery = cluster.state.events.some(
+      ({ text, version }) => version > before.view.version && text.startsWith('CLUSTER RECOVER'),
+    );
     for (const ledger of this.ledgers) {
-      if (!hasReturned && before.view.ownerOf(cluster.slotOf(ledger.tag))!.id === cluster.ownerOf(ledger.tag)) continue;
+      const [from, to] = [before.view.ownerOf(cluster.slotOf(ledger.tag))!.id, cluster.ownerOf(ledger.tag)];
+      if (!hasReturned && from === to) continue;
+      if (isRecovery && from !== to) this.compare(ledger, this.masters.get(from)!, this.masters.get(to)!, false);
       for (const write of ledger.writesAt(this.primaryOf(ledger))) {
         write.arrival = hasReturned ? 'mirror' : 'move';
         if (hasReturned) write.settledMs = Infinity;
@@ -97,8 +105,8 @@ export class Takeovers {
   private compare(ledger: Ledger, former: Run, next: Run, wasPlanned: boolean): void {
     const { cluster } = this;
     const isPlanned = wasPlanned && next.server !== former.server;
-    const runs = [...this.servers].filter(({ group }) => group === next.server.group).flatMap(runsOf);
-    const copies = new Map(runs.map(({ node }) => [node, new Set(ledger.writesAt(node))]));
+    const runs = [...this.servers].filter(({ group }) => group === former.server.group).flatMap(runsOf);
+    const copies = new Map([...runs, next].map(({ node }) => [node, new Set(ledger.writesAt(node))]));
     for (const write of copies.get(former.node)!) {
       if (!isPlanned) for (const { repeatable } of [ledger.queue, ledger.stream]) repeatable.add(write);
       if (copies.get(next.node)!.has(write) || write.loss !== null) continue;
