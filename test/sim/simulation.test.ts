@@ -49,6 +49,7 @@ describe.each(Object.entries(PLAN))('%s', (name, { seeds, events }) => {
 
 test.for([
   ['raft', 820659635, 'a leader commits its first command together with a change of membership'],
+  ['raft', 419292420, 'a sole voter leads, and loses that term in a crash before it is on the disk'],
   ['cluster', 820659690, 'most voters were cut off, while other config servers are being added'],
   ['cluster', 900000002, 'a master that was just promoted restarts with an older file'],
   ['cluster', 900000032, 'a stock master takes writes before its restart is noticed'],

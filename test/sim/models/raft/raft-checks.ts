@@ -114,6 +114,7 @@ export class RaftChecks {
 
   /** A process has loaded the contents of its disk. */
   loaded(id: NodeId, { hardState, snapshot, entries }: SavedLog): void {
+    this.forgetUnsavedTerm(id, hardState.term);
     const log = new ExpectedLog();
     this.logs.set(id, log);
     if (snapshot !== null) log.rebase(snapshot.index, snapshot.term);
@@ -264,6 +265,16 @@ export class RaftChecks {
       () => `node ${node.id} allows a read at entry ${node.applied} although ${acknowledgedBefore} was acknowledged`,
     );
     this.acknowledged = Math.max(this.acknowledged, node.applied);
+  }
+
+  /**
+   * A sole voter leads before its term is on the disk. If it loses that term in a crash, it may use it again, because
+   * no disk has its entries, and it has sent none.
+   */
+  private forgetUnsavedTerm(id: NodeId, savedTerm: number): void {
+    const { base, terms } = this.logs.get(id) ?? new ExpectedLog();
+    for (const [at, term] of terms.entries())
+      if (term > savedTerm && !this.leaders.has(term)) this.known.delete(keyOf(base + at + 1, term));
   }
 
   /** Whether another node has different entries in the place of some entries of this one. */
