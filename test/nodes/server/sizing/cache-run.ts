@@ -28,7 +28,8 @@ export class CacheRun {
 
   constructor(policy: string, maxmemory: number, seed = 1) {
     const settings = serverSettings();
-    settings.assign({ save: '', maxmemory: String(maxmemory), 'maxmemory-policy': policy });
+    // The values are zeros, so with compression a whole trace would fit into any node of 1 MiB or more.
+    settings.assign({ save: '', maxmemory: String(maxmemory), 'maxmemory-policy': policy, 'value-compression': 'no' });
     const clock = { wallMs: () => this.nowMs, monotonicMs: () => this.nowMs };
     this.node = new DataNode(realWorld({ clock, random: new Random(seed), log: () => {} }), settings);
     this.client = new LocalClient(this.node);
