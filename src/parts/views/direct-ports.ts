@@ -16,9 +16,9 @@
  *
  * A planned switch
  *   0    The former master becomes a replica, and dismisses its clients. The successor dismisses those that have used it as a
- *        replica. The ports of both stay open. The proxies answer with the successor.
- *   1 N  The dismissed clients are closed (`closeMs`). The proxies publish the switch (`publishSwitchMs`).
- *        A client that hears it late may return to the former master. Its first write there dismisses it again.
+ *        replica. The proxies answer with the successor.
+ *   1 N  The dismissed clients are closed (`closeMs`), and so are the ports of the former master. The proxies publish the switch
+ *        (`publishSwitchMs`).
  *
  * A failover
  *        Before it, the connections to a dead master break. A master that is only cut off loses its lease, lets all commands
@@ -40,7 +40,10 @@
  * One group has all slots again
  *        The members open their ports after three quiet seconds. When the view says so, the proxies answer and publish at once.
  *
- * The delays only spare clients errors. The data are safe without them: a master serves only with its lease, and it dismisses
+ * A replica cannot tell whether a reader has asked for a replica, or has got an outdated address of the master. So a proxy names a
+ * master only on recent evidence (`namedOnMs`), and a former master serves nobody until such answers are over (`formerMasterMs`).
+ *
+ * The other delays only spare clients errors. The data are safe without them: a master serves only with its lease, and it dismisses
  * its clients before it confirms the view of an import or exports a slot. A replica may be cut off from the config servers and
  * miss that view. So the master also writes a *note* into its replication stream, ahead of any change of keys. After the note, a
  * replica serves only when the config servers have confirmed its view.
@@ -59,6 +62,10 @@ export const DIRECT_DELAYS = {
   publishSwitchMs: DIRECT_NOTICE_MS,
   /** A proxy publishes that the name leads to a proxy after this: the view reaches the master, and then `serveOnMs` pass. */
   publishLeaveMs: 2 * DIRECT_NOTICE_MS,
+  /** A proxy names a master for this time after its own lease has ended, or after that master has last confirmed its role. */
+  namedOnMs: 1000,
+  /** A former master serves nobody for this time and one lease. What exceeds `namedOnMs` is left for a client to connect. */
+  formerMasterMs: 3000,
 } as const;
 
 /** A port that the node does not have is 0. */

@@ -68,10 +68,13 @@ export class DirectName {
     return this.unpublishedViews === 0 && (this.group === null || !this.isCutOff);
   }
 
-  /** A proxy that is cut off may have missed a change of master. */
+  /** A proxy that is cut off, or has not run for a while, may have missed a change of master. */
   private get isCutOff(): boolean {
-    const { absence, mayServe, sentinel } = this.node;
-    return absence.isIsolated || (!mayServe && sentinel.health === 0);
+    const { absence, controlPlane, mayServe, sentinel, world } = this.node;
+    if (absence.isIsolated) return true;
+    if (mayServe) return false;
+    const knownMs = Math.max(controlPlane!.lease.untilMs, sentinel.readiness.confirmedMs);
+    return sentinel.health === 0 || world.clock.monotonicMs() - knownMs >= DIRECT_DELAYS.namedOnMs;
   }
 
   /** The replicas that are in sync. Without config servers nobody knows them, so there are none. */

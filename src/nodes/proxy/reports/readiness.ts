@@ -24,6 +24,8 @@ interface Probe {
 export class Readiness {
   /** Whether the last check has found masters that take writes, and none that hears a config server. */
   areConfigServersDown = false;
+  /** When the last question was sent that a master has answered as one that takes writes, monotonic ms. */
+  confirmedMs = -Infinity;
   private readonly probes = new Map<string, Probe>();
   private refusals = 0;
   private checksWithRefusals = 0;
@@ -62,13 +64,16 @@ export class Readiness {
     probe.misses++;
     if (probe.isAsking) return probe;
     probe.isAsking = true;
+    const askedMs = this.node.world.clock.monotonicMs();
     const link = this.node.sideLinks.controlOf(master);
     link.request(['INFO', 'replication'], (reply) => {
       const info = reply.toString('latin1');
       const leaseSource = infoField(info, 'slotcache_lease_source');
       probe.isAsking = false;
       probe.hearsConfigServers = leaseSource === 'config';
-      if (!link.isClosed && leaseSource !== 'none' && infoField(info, 'role') !== 'slave') probe.misses = 0;
+      if (link.isClosed || leaseSource === 'none' || infoField(info, 'role') === 'slave') return;
+      probe.misses = 0;
+      this.confirmedMs = Math.max(this.confirmedMs, askedMs);
     });
     return probe;
   }

@@ -4,7 +4,8 @@
  *
  * Each review gives one of three verdicts:
  *
- *   serve    The group has all slots, and none is about to leave. This node is its master with a lease, or a replica with a copy.
+ *   serve    The group has all slots, and none is about to leave. This node is its master with a lease, or a replica with a copy
+ *            that has not just been the master.
  *   wait     The node cannot tell yet, as in a change of master. Commands wait, and after WAIT_MS_MAX the node leaves.
  *   leave    The clients are dismissed, and the ports close.
  */
@@ -42,6 +43,8 @@ export class DirectPort {
   private movesSinceMs: number | null = null;
   private waitsSinceMs: number | null = null;
   private mayOpenAtMs = -Infinity;
+  /** Until this time, a proxy may have sent a client here because it takes this node for the master. */
+  private passesForMasterUntilMs = -Infinity;
   /** The number of unanswered requests that the config servers confirm the view. */
   private pendingConfirmations = 0;
   /** Whether this master has written its note since its group last had all slots. */
@@ -93,7 +96,10 @@ export class DirectPort {
     if (hasAllSlots || this.node.isReplica) this.hasWrittenNote = false;
     else this.writeNoteOnce();
 
-    const verdict = hasAllSlots ? this.verdictIn(group) : 'leave';
+    if (hasAllSlots && group.master!.node === this.node.controlPlane!.identity.node)
+      this.passesForMasterUntilMs = nowMs + (view.settings['lease-ms'] ?? 0) + DIRECT_DELAYS.formerMasterMs;
+
+    const verdict = hasAllSlots ? this.verdictIn(group, nowMs) : 'leave';
     if (verdict === 'wait') this.waitsSinceMs ??= nowMs;
     else this.waitsSinceMs = null;
     if (verdict === 'serve') this.serve(nowMs);
@@ -164,7 +170,7 @@ export class DirectPort {
   }
 
   /** @param group that of this node, which has all slots */
-  private verdictIn({ master, members }: Group): Verdict {
+  private verdictIn({ master, members }: Group, nowMs: number): Verdict {
     const { controlPlane, isReplica, moves, replication, states } = this.node;
     // A proxy lets clients in without a password then, but this node would not.
     if (this.isOpenToAll && this.node.requiresPassword()) return 'leave';
@@ -173,6 +179,7 @@ export class DirectPort {
     const isReplicaInView = self !== master;
     if (isReplica !== isReplicaInView) return 'wait';
     if (!isReplica) return controlPlane!.guard.wasHeld ? 'serve' : 'wait';
+    if (nowMs < this.passesForMasterUntilMs) return 'leave';
     const { hasCopy, isLeftBehind } = replication.replicaRole;
     const isListedAsUnfit = self.health !== undefined;
     if (isLeftBehind && isListedAsUnfit) return 'leave';

@@ -9,7 +9,7 @@
  * LINGER_MS it is *overdue*: its reads fail too, and its first error closes it.
  *
  * A client that writes or publishes at a replica is *misled*: it takes the replica for the master, and is dismissed too. It may
- * have come back to the former master just before it heard of a switch. The pool of Jedis would keep such a connection for ever.
+ * have come back to the former master because it heard of a switch late. The pool of Jedis would keep such a connection for ever.
  */
 import { FLAG_MAY_REPLICATE, FLAG_READONLY, FLAG_WRITE, type CommandSpec } from '../../../commands';
 import { DIRECT_DELAYS } from '../../../parts/views';

@@ -5,6 +5,7 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { Redis, type RedisOptions } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
+import { DIRECT_DELAYS } from '../../../../src/parts/views';
 import { startCluster, type ClusterOptions, type NodeName, type TestCluster } from '../../../../src/public/testing';
 import { parseSlots } from '../../../../src/slots';
 import { freePort } from '../../../harness/ports';
@@ -193,6 +194,34 @@ test('a replica that is promoted closes its clients, so that they learn its new 
   await reach(reader);
   await cluster.control('GROUP', 'SWITCH', 1);
   await expect.poll(() => reader.status).toBe('end');
+});
+
+test('a former master serves no reader that may have asked for the master, and later serves as a replica', async () => {
+  await using cluster = await start({ data: { k: 'v' } });
+  const port = directPortOf(cluster, '1 master');
+  const earlier = once(port);
+  await earlier.ping();
+  const startMs = performance.now();
+  await cluster.control('GROUP', 'SWITCH', 1);
+  await expect.poll(() => earlier.status).toBe('end');
+  await expect.poll(() => once(port).get('k').catch(String)).toBe('v');
+  // A loaded machine can only make this longer.
+  expect(performance.now() - startMs).toBeGreaterThan(DIRECT_DELAYS.formerMasterMs);
+});
+
+test('a proxy that has slept through a switch does not name the former master', async () => {
+  await using cluster = await start({ proxies: 2 });
+  const [sleeper, former] = [cluster.node('proxy 1'), directPortOf(cluster, '1 master')];
+  const client = once(sleeper.port);
+  const ask = async () => Number(((await client.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME)) as string[])[1]);
+  expect(await ask()).toBe(former);
+  await cluster.partition([sleeper], ['configs']);
+  await cluster.freeze(sleeper);
+  await cluster.control('GROUP', 'SWITCH', 1);
+  await sleep(2000);
+  const answer = ask();
+  (sleeper as any).runner.resume();
+  expect(await answer).not.toBe(former);
 });
 
 test('a client that takes a replica for the master is closed, but not a reader, and not within MULTI', async () => {

@@ -12,3 +12,7 @@ test.each([
   expect(fault).toBeNull();
   expect(probes.get(probe)).toBeGreaterThan(100);
 });
+
+test('a proxy that wakes after a failover sends no reader to the former master', async () => {
+  expect((await simulateLinearizable(424249687)).fault).toBeNull();
+});
