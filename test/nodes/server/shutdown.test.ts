@@ -206,6 +206,8 @@ describe('servers with files', () => {
 
   it('a slow replica receives everything that was written before the end', async () => {
     const master = await start();
+    // A periodic PING on its way would be counted on one side only.
+    expect(await master.say('CONFIG', 'SET', 'repl-ping-replica-period', '3600')).toBe('OK');
     const slow = new RawClient(master.port);
     await slow.says('PSYNC ? -1\r\n');
     await until('the snapshot', () => slow.received > 0);
