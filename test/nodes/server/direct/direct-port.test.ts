@@ -5,7 +5,6 @@ import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { Redis, type RedisOptions } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
-import { DIRECT_DELAYS } from '../../../../src/parts/views';
 import { startCluster, type ClusterOptions, type NodeName, type TestCluster } from '../../../../src/public/testing';
 import { parseSlots } from '../../../../src/slots';
 import { freePort } from '../../../harness/ports';
@@ -201,12 +200,12 @@ test('a former master serves no reader that may have asked for the master, and l
   const port = directPortOf(cluster, '1 master');
   const earlier = once(port);
   await earlier.ping();
-  const startMs = performance.now();
   await cluster.control('GROUP', 'SWITCH', 1);
   await expect.poll(() => earlier.status).toBe('end');
-  await expect.poll(() => once(port).get('k').catch(String)).toBe('v');
-  // A loaded machine can only make this longer.
-  expect(performance.now() - startMs).toBeGreaterThan(DIRECT_DELAYS.formerMasterMs);
+  const errors: string[] = [];
+  const newReader = () => once(port).on('error', ({ code }: any) => errors.push(code));
+  await expect.poll(() => newReader().get('k').catch(String)).toBe('v');
+  expect(errors).toContain('ECONNREFUSED');
 });
 
 test('a proxy that has slept through a switch does not name the former master', async () => {
