@@ -93,7 +93,7 @@ export interface MemberStatus {
   readonly isGone?: boolean;
   /** It keeps no files, so its data end with its process. */
   readonly isVolatile?: boolean;
-  /** Its process is one of the recorded confirmers of its master. @internal */
+  /** Its process is one of the recorded confirmers of its master, or may be one if the record is missing. @internal */
   readonly isConfirmer?: boolean;
   /** Milliseconds since its last reply. */
   readonly silentMs?: number;

@@ -14,6 +14,7 @@
  *
  * With `write-quorum auto`, the record of the confirmers takes the place of being in sync. The last confirmed write may be
  * on any one of them, so all must answer, and a successor needs as much as each. If the master was alone, it is awaited.
+ * A recovery of the config servers loses that record. Then each replica may be a confirmer, and one must be in sync too.
  */
 import { isFailpointOn } from '../base';
 import { isWithinLagLimit, preferredOf } from './choose';
@@ -71,7 +72,10 @@ function awaitedOf(group: DataEvidence, copies: Copies): string[] {
   };
   const isWitness = ({ id }: NamedStatus): boolean => copies.all.some((one) => one.memberId === id && !one.isRestarted);
   const unaccounted = replicas.filter((member) => !isWitness(member) && (member.isConfirmer || mayHaveGotMore(member)));
-  const hasQuorum = writeQuorum === 0 || unaccounted.length < writeQuorum || isFailpointOn('quorum-not-awaited');
+  const hasQuorum =
+    writeQuorum === 0
+      ? !hasUnrecordedConfirmer(group, unaccounted)
+      : unaccounted.length < writeQuorum || isFailpointOn('quorum-not-awaited');
   const isCovered = isConfirming(group)
     ? copies.all.some((copy) => hasAllConfirmed(copy, group, copies))
     : hasQuorum && (copies.all.some(({ isInSync }) => isInSync) || hasAllAcknowledged(group, copies));
@@ -84,6 +88,10 @@ function awaitedOf(group: DataEvidence, copies: Copies): string[] {
 /** Whether the master had `write-quorum auto`. A record outlasts a change to a number by a moment. */
 function isConfirming({ confirmers, writeQuorum }: DataEvidence): boolean {
   return confirmers != null && writeQuorum === 0 && !isFailpointOn('confirmer-not-awaited');
+}
+
+function hasUnrecordedConfirmer({ confirmers }: DataEvidence, replicas: readonly NamedStatus[]): boolean {
+  return confirmers == null && replicas.some(({ isConfirmer }) => isConfirmer);
 }
 
 /** Whether the confirmers prove that this copy has each acknowledged write. */
@@ -148,7 +156,7 @@ function withEnoughData(
   const mayLag = inSync.length > 0 && group.writeQuorum === 0 && !isConfirming(group);
   const isEnough = mayLag || acceptsLoss || promotable.some((copy) => hasAllConfirmed(copy, group, copies));
   const newest = reaching(isEnough ? promotable[0] : copies.all[0]);
-  if (!mayLag) return newest;
+  if (!mayLag || hasUnrecordedConfirmer(group, group.replicas)) return newest;
   // Among replicas in sync the priority decides, as in Redis. But none of them wins against more data from a restart.
   const rival = promotable.find((copy) => !inSync.includes(copy));
   const unbeaten = inSync.filter((copy) => rival === undefined || compareCopies(copy, rival) >= 0);

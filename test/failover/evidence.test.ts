@@ -25,6 +25,7 @@ const CLEAN: Member = { ...RESTARTED, cleanRunIds: ['run a'] };
 const EMPTY: Member = { ...RESTARTED, stream: 'new', offset: 0, hasKeys: false };
 const STALE: Member = { isOutOfSync: true, isLinkUp: false, offset: 50 };
 const LEFT_AT_50 = { hasAtMost: { stream: 's', offset: 50 } };
+const CONFIRMER: Member = { isConfirmer: true };
 const QUORUM = { writeQuorum: 1 };
 
 /** The members are `a`, `b` and `c`. The first is the master, and all have 100 bytes of the stream `s`. */
@@ -148,6 +149,9 @@ test.each<Row>([
   ['a quorum waits for a replica that may have confirmed', [GONE, {}, GONE], 'waits for a,c', QUORUM],
   ['or for the master, if that replica has forgotten', [GONE, {}, EMPTY], 'waits for a', QUORUM],
   ['but not for one that had ended before', [GONE, {}, { ...GONE, ...LEFT_AT_50 }], 'b', QUORUM],
+  ['after a recovery, a possible confirmer is awaited', [GONE, CONFIRMER, { ...GONE, ...CONFIRMER }], 'waits for a,c'],
+  ['but not a replica that the recovery has not found', [GONE, CONFIRMER, GONE], 'b'],
+  ['and no priority outranks it', [GONE, CONFIRMER, { ...CONFIRMER, offset: 50, priority: 1 }], 'b'],
 ])('succession: %s', (_, members, expected, group) => {
   const { awaited, successor } = successionOf(evidenceOf(members, group), { sinceMs: 0 });
   expect(successor?.memberId ?? `waits for ${awaited.join()}`).toBe(expected);

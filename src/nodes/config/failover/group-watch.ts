@@ -18,9 +18,10 @@ import {
   type SyncGap,
   type SyncTrack,
 } from '../../../failover';
-import { isCacheServer, type Group } from '../../../slots';
+import { clusterCan, isCacheServer, type Group } from '../../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
 import { floorOf } from '../moves/records';
+import { lostRunIdOf } from '../state/records';
 import { statusInGroup } from './added-replica';
 import type { Monitor } from './monitor';
 
@@ -120,7 +121,7 @@ export class GroupWatch implements ControlPart {
         hasNeverLinked && track.goal!.askedMs > track.apartSinceMs ? track.goal : gap?.isAway ? gap.goal! : null,
       isGone: !isReachable && 2 * refusals > host.voters.length,
       isVolatile: this.settingsOf(id).isVolatile,
-      isConfirmer: host.state.members.get(group.master!.id)!.confirmers?.runIds.includes(runId) === true,
+      isConfirmer: this.mayHaveConfirmed(group, id),
       silentMs: monitor.silentMs(id),
       isAccepted,
       runSinceMs: monitor.runSinceMs(id),
@@ -133,6 +134,17 @@ export class GroupWatch implements ControlPart {
       answersWithoutMaster: monitor.answersWithout(id, group.master!.id),
       fencedEpoch: monitor.info(id)?.fencedEpoch ?? -1,
     };
+  }
+
+  /** A recovery loses the record of the confirmers. Until the master renews it, each replica that was found may be one. */
+  private mayHaveConfirmed(group: Group, id: string): boolean {
+    const { host, monitor } = this;
+    const { runId } = host.state.members.get(id)!;
+    const { confirmers } = host.state.members.get(group.master!.id)!;
+    if (confirmers !== undefined) return confirmers.runIds.includes(runId);
+    if (['', lostRunIdOf(id)].includes(runId) || monitor.info(id)?.report.priority === 0) return false;
+    const infos = group.members.flatMap((member) => monitor.info(member.id) ?? []);
+    return clusterCan(host.state, 'confirmers') && infos.length > 0 && infos.every((info) => info.hasAutoQuorum);
   }
 
   /** The settings of the accepted process: as it has last reported them here, or else as they are recorded. */

@@ -6,7 +6,7 @@
  */
 import { positionOf, withHistoryEntry, type ReplicationHistory } from '../../../failover';
 import type { Group, GroupParts } from '../../../slots';
-import type { MemberRecord, RecoveredGroup } from '../state/records';
+import { lostRunIdOf, type MemberRecord, type RecoveredGroup } from '../state/records';
 import type { Witness } from './survey';
 
 export interface GroupPlan {
@@ -34,7 +34,7 @@ export function planGroup(group: Group, witnesses: Witnesses, version: number): 
     const witness = id === masterId ? master : witnesses.get(id);
     const isUnconfirmed =
       id !== masterId && known?.some((each) => each.id === id && each.node === (witness?.node || each.node)) === false;
-    return { id, runId: witness?.report.runId ?? `lost-${id}`, ...(isUnconfirmed && { unconfirmedSince: version }) };
+    return { id, runId: witness?.report.runId ?? lostRunIdOf(id), ...(isUnconfirmed && { unconfirmedSince: version }) };
   });
   const { formerStream = '', formerOffset = -1 } = master?.report ?? {};
   const remedy = `make it a replica of ${masterId}, or the other way round`;

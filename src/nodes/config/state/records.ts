@@ -25,6 +25,9 @@ import type { MoveCommand } from '../moves/records';
 /** Limit for the length of a replication id; those of Redis have 40 characters. */
 export const STREAM_CHARS_MAX = 64;
 
+/** What a recovery records for a member whose process it has not found. No process has such a run id. */
+export const lostRunIdOf = (memberId: string): string => `lost-${memberId}`;
+
 /** A config server. */
 export interface ConfigMember {
   readonly id: number;

@@ -27,7 +27,8 @@ test('a failover in a move, and a dual write, break no promise', async () => {
 // In the seventh, a slot moves while a proxy is cut off from the config servers.
 // In the eighth, an agent attests the death of a master whose machine has lost power.
 // In the ninth, a slot moves to a group without files, all lose power, and a recovery gives the slot back to its source.
-const SEEDS = [2118, 830896442, 839248394, 844318498, 942502782, 117667359, 404248008, 404248029, 416547965];
+// In the tenth, a recovery finds no master, and the replica with the better priority lacks a confirmed write.
+const SEEDS = [2118, 830896442, 839248394, 844318498, 942502782, 117667359, 404248008, 404248029, 416547965, 429642581];
 test.each(rounds([], SEEDS))('seed %i breaks no promise', async (seed) => {
   expect((await simulateSystem(seed)).fault).toBeNull();
 });
