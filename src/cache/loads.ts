@@ -168,12 +168,13 @@ export class Loads {
     return flight;
   }
 
-  private async isCurrent({ miss, tagging }: Flight, stored: Stored | null, fetch: Fetch): Promise<boolean> {
-    if (miss === null || fetch.askedMs > miss.currentAtMs) return false;
-    return (
-      (stored === null && tagging === null) ||
-      this.host.areTagsValid(stored ?? { tagging, expiresAtMs: 0 }, fetch.policy)
-    );
+  private async isCurrent(flight: Flight, stored: Stored | null, { askedMs, policy }: Fetch): Promise<boolean> {
+    const { miss, sinceMs, starter, tagging } = flight;
+    if (miss === null || askedMs > miss.currentAtMs) return false;
+    if (stored !== null || tagging !== null)
+      return this.host.areTagsValid(stored ?? { tagging, expiresAtMs: 0 }, policy);
+    // This absence has no stamp. Under tags it counts only if its load began after the flight, and the flight after this call.
+    return policy.tags.length === 0 || (starter.policy.tags.length > 0 && askedMs <= sinceMs);
   }
 
   private start(starter: Fetch, neverWaits: boolean): Flight {
@@ -199,6 +200,7 @@ export class Loads {
       hasExpired: (bytes: Buffer) => this.isUseless(bytes, policy),
       isOverdue: () => realClock.monotonicMs() > endMs,
       neverWaits,
+      needsLaterAbsence: policy.tags.length > 0,
     };
     const load = async (): Promise<Buffer | null> => {
       const since = await (stamping ?? begin());

@@ -243,6 +243,27 @@ for (const [title, start] of Object.entries(SERVERS))
       },
     );
 
+    test('a fetch that waits for an earlier load does not take its absence after an invalidation', async () => {
+      const name = `c${names++}`;
+      const [a, b, ...others] = await Promise.all([0, 1, 2, 3, 4].map(() => open({ name, url })));
+      const options = { tags: ['t'] };
+      for (const [key, value] of [['present', 'new'], ['absent']]) {
+        const [began, ending] = [Promise.withResolvers<void>(), Promise.withResolvers<undefined>()];
+        const early = a.fetch(key, () => (began.resolve(), ending.promise), options);
+        await began.promise;
+        await b.invalidate('t');
+        // After this time, a fetch of the same process waits for the lease too.
+        await sleep(150);
+        let loads = 0;
+        const later = [a, b, ...others].map((cache) => cache.fetch(key, () => (loads++, sleep(1000, value)), options));
+        await sleep(300);
+        ending.resolve(undefined);
+        expect([await early, await Promise.all(later)]).toEqual([undefined, Array(5).fill(value)]);
+        // On a loaded machine, a fetch may begin only during the second load.
+        expect(loads).toBeLessThan(3);
+      }
+    });
+
     test('parts have their own keys and options, and deletions and tags reach all versions', async () => {
       const [a, b] = await two(url);
       const [v1, v2] = [a.part<number>('price', { version: 1 }), b.part<string>('price', { version: 'two' })];

@@ -33,6 +33,8 @@ interface Options {
   readonly isOverdue: () => boolean;
   /** Whether the result is null at once if another load is running. */
   readonly neverWaits?: boolean;
+  /** Whether an absence counts only if its load began after this miss. That is needed where a change leaves the lease in place. */
+  readonly needsLaterAbsence?: boolean;
 }
 
 export interface Loader {
@@ -104,6 +106,7 @@ export class Miss {
   private async find(): Promise<Reply> {
     const { key, lease, send, token } = this;
     let awaited = '';
+    let distrusted: string | null = null;
     for (let polls = 0; ; polls++) {
       if (this.options.isOverdue()) throw new CacheError('TIMEOUT', 'another load of this key takes too long');
       const askedMs = realClock.monotonicMs();
@@ -121,9 +124,12 @@ export class Miss {
       if (taken === null && this.options.neverWaits) return null;
       const holder = taken === null ? await this.holder() : token;
       if (holder === ABSENT) return null;
+      if (polls === 0 && holder !== token && this.options.needsLaterAbsence) distrusted = holder;
       const outcome = awaited === '' || holder === awaited ? null : await this.outcomeOf(awaited);
-      if (outcome === ABSENT && holder === token) await send('DEL', lease).catch(ignoreOutage);
-      if (outcome === ABSENT) return null;
+      if (outcome === ABSENT && awaited !== distrusted) {
+        if (holder === token) await send('DEL', lease).catch(ignoreOutage);
+        return null;
+      }
       if (holder !== '') this.currentAtMs = askedMs;
       // An error cannot be passed on as it is, so each process that has waited now gets its own.
       if (outcome === FAILED && holder !== token && holder !== '' && !this.loads.has(holder))
@@ -134,7 +140,8 @@ export class Miss {
       if (holder !== token) this.loader.goOnWithout?.(this);
       const value = await (holder === token ? this.loadUnderLease(early) : this.loads.get(holder));
       // Middleware may change its reply in place, so each client gets a copy.
-      if (value !== undefined) return Buffer.isBuffer(value) ? Buffer.from(value) : value;
+      if (Buffer.isBuffer(value)) return Buffer.from(value);
+      if (value !== undefined && holder !== distrusted) return value;
       if (holder !== '' && (isNews || polls % POLLS_PER_EXPIRY === 0))
         await send('SET', this.outcomeKeyOf(awaited), '', 'NX', 'PX', OUTCOME_MS).catch(ignoreOutage);
       await new Promise<void>((resolve) => realTimers.after(POLL_MS, resolve, true));
