@@ -91,8 +91,9 @@ async function beginWaiting(): Promise<[string, Node]> {
 
 test('counts every key once, and sends the masters nothing', async () => {
   const masters = await nodesIn('master');
-  // Monitoring, and this test, use these commands all the time.
-  const isRoutine = /^cmdstat_(info|ping|auth|hello|setrange|replconf|config\||slowlog|latency|client\||node|lease)/;
+  // Monitoring, and this test, use these commands all the time. With the last two, the config servers compare the libraries every 5 s.
+  const isRoutine =
+    /^cmdstat_(info|ping|auth|hello|setrange|replconf|config\||slowlog|latency|client\||node|lease|slotcache\|expect|function\|list)/;
   const counters = async (): Promise<string[]> =>
     (await Promise.all(masters.map((node) => ask(node, 'INFO commandstats stats'))))
       .flatMap((text) => text.match(/^(cmdstat_.*?calls=|sync_\w+:)\d+/gm)!)
