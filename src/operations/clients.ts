@@ -24,7 +24,7 @@ export interface Entrance {
 export type AskEntrance = (entrance: Entrance, words: readonly string[]) => Promise<unknown>;
 
 export interface ClientsContext {
-  readonly control: Pick<ConfigClient, 'read' | 'view'>;
+  readonly entrances: () => Promise<readonly Entrance[]>;
   readonly ask: AskEntrance;
 }
 
@@ -55,12 +55,15 @@ export interface ClientList {
   readonly missing: readonly { readonly node: string; readonly reason: string }[];
 }
 
-export async function listClients({ ask, control }: ClientsContext, filter: ClientFilter = {}): Promise<ClientList> {
+export async function readEntrances(control: Pick<ConfigClient, 'read' | 'view'>): Promise<Entrance[]> {
   const [proxies, view] = await Promise.all([control.read('PROXY LIST'), control.view()]);
   // The workers of a proxy have its address, a slash and their number. Any of them answers for all.
   const addresses = new Set(proxies.map(({ id }) => id.split('/')[0]));
-  const entrances = [...Array.from(addresses, (node): Entrance => ({ way: 'proxy', node })), ...dataEntrancesOf(view)];
-  return atEach(entrances, async (entrance) => {
+  return [...Array.from(addresses, (node): Entrance => ({ way: 'proxy', node })), ...dataEntrancesOf(view)];
+}
+
+export async function listClients({ ask, entrances }: ClientsContext, filter: ClientFilter = {}): Promise<ClientList> {
+  return atEach(await entrances(), async (entrance) => {
     const list = await ask(entrance, entrance.way === 'proxy' ? ['CLIENT', 'LIST'] : ['SLOTCACHE', 'CLIENTS']);
     return clientsIn(String(list), entrance).filter((client) => matches(client, filter));
   });
@@ -93,7 +96,7 @@ export function groupClients(clients: readonly ConnectedClient[]) {
   }).sort((a, b) => b.connections - a.connections);
 }
 
-function dataEntrancesOf(view: ClusterView): Entrance[] {
+export function dataEntrancesOf(view: ClusterView): Entrance[] {
   const way = view.rules.hasClusterClients ? 'cluster' : 'direct';
   const groups = hasDirectClients(view) ? view.groups.filter(({ engine }) => engine === 'slotcache') : [];
   return groups.flatMap(({ members }) => members.map(({ id }) => ({ way, node: id })));

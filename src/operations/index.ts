@@ -42,12 +42,15 @@ export { seriesShelf } from './backup/shelves';
 export { findSurvivors } from './backup/survivors';
 export {
   closeClients,
+  dataEntrancesOf,
   groupClients,
   listClients,
+  readEntrances,
   type ClientFilter,
   type ClientList,
   type ClientsContext,
   type ConnectedClient,
+  type Entrance,
 } from './clients';
 export type { OperationContext } from './context';
 export { Caller, patientClient, type CallerOptions } from './control/caller';

@@ -2,7 +2,7 @@
  * `slotcache clients`: lists and closes the connections of applications, at all proxies and data nodes.
  */
 import { realTimers, within } from '../../base';
-import { closeClients, groupClients, listClients } from '../../operations/clients';
+import { closeClients, groupClients, listClients, readEntrances } from '../../operations/clients';
 import type { ClientList, ClientsContext, ConnectedClient } from '../../operations/clients';
 import { plainOf, type ConfigClient } from '../../operations/control/client';
 import { logIn } from '../../operations/login';
@@ -62,7 +62,7 @@ export async function clientsContextOf(
   const { askProxyOf } = await import('./relay');
   const ofServers = serverAccessOf(login, options, await control.read('DUALWRITE FACTS'));
   return {
-    control,
+    entrances: () => readEntrances(control),
     async ask({ node, way }, words) {
       const address = checkedAddress(node);
       if (way === 'proxy' && login.proxy !== undefined) return askProxyOf(login, address.host, words, ANSWER_MS_MAX);

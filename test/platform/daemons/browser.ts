@@ -99,7 +99,10 @@ export class Visitor {
   }
 
   async sees(text: string | RegExp): Promise<void> {
-    await this.page.getByText(text).filter({ visible: true }).first().waitFor();
+    const found = this.page.getByText(text).filter({ visible: true }).first();
+    await found.waitFor().catch(async (cause: Error) => {
+      throw new Error(`${text} is not shown, but:\n${await this.scope.innerText()}`, { cause });
+    });
   }
 
   /** Clicks a button that saves a file, and returns its text. */

@@ -3,7 +3,7 @@
  *
  * Each change goes to the config servers first and to the record second, and can be repeated after a crash in between.
  */
-import { checkLockOut, listClients, Problem, type LockOutContext } from '../../../operations';
+import { checkLockOut, listClients, Problem, readEntrances, type LockOutContext } from '../../../operations';
 import { ADMIN_USER, commandRulesOf, User } from '../../../parts/acl';
 import { encodeUtf8 } from '../../../base';
 import { hashOf } from '../access/secrets';
@@ -29,7 +29,7 @@ export function lockOutContextOf({ world }: Platform, cluster: ClusterRecord): L
   const nodes = managedNodes(world.timers, cluster);
   return {
     control: nodes,
-    clientsOf: (user) => listClients({ ...clientsContextOf(nodes), control: nodes }, { user }),
+    clientsOf: (user) => listClients({ ...clientsContextOf(nodes), entrances: () => readEntrances(nodes) }, { user }),
     say: (line) => world.log('warning', `${cluster.spec.name}: ${line}`),
   };
 }

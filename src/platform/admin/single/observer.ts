@@ -88,7 +88,7 @@ export class Observer {
     return new Nodes(
       this.world.timers,
       { ...outline, nodes },
-      { ...reach, view: survey.outage === null ? null : survey.view },
+      { ...reach, view: survey.outage === null ? null : survey.view, lastView: survey.view },
     );
   }
 

@@ -1,10 +1,17 @@
 /**
  * Who is connected to a cluster and what they do, as text that is safe to show.
  */
-import { closeClients, groupClients, listClients, notFound, Problem, readLoad } from '../../../operations';
-import type { ClientFilter, ClientList, ClientsContext } from '../../../operations';
+import {
+  closeClients,
+  dataEntrancesOf,
+  groupClients,
+  listClients,
+  notFound,
+  Problem,
+  readLoad,
+} from '../../../operations';
+import type { ClientFilter, ClientList, ClientsContext, Entrance } from '../../../operations';
 import { printable } from '../../../parts/documents';
-import { ClusterView } from '../../../slots';
 import { isOwnCheck } from '../clusters/probe-keys';
 import { endpointOf, nodesOf } from '../clusters/records';
 import type { ClientConnections, Load } from './answers';
@@ -13,14 +20,19 @@ import { shownText } from './shown-text';
 
 const CLIENTS_MAX = 1000;
 
-/** It takes the proxies from the records, so it also works while the config servers are down. */
+/** It also finds all clients while the config servers are down or slow, as they may be when a client overloads the cluster. */
 export function clientsContextOf(nodes: Nodes): ClientsContext {
-  const proxies = nodesOf(nodes.cluster, 'proxy').map((node) => ({ id: endpointOf(node) }));
-  const read = (() => Promise.resolve(proxies)) as unknown as Nodes['read'];
+  const { cluster, reach } = nodes;
+  const recorded = (kind: 'proxy' | 'server', way: Entrance['way']): Entrance[] =>
+    nodesOf(cluster, kind).map((node) => ({ way, node: endpointOf(node) }));
   return {
-    control: { read, view: async () => (await nodes.viewInTime()) ?? ClusterView.empty },
+    async entrances() {
+      const view = (await nodes.viewInTime()) ?? reach.lastView;
+      const bySpec = cluster.spec['cluster-clients'] === true ? recorded('server', 'cluster') : [];
+      return [...recorded('proxy', 'proxy'), ...(view ? dataEntrancesOf(view) : bySpec)];
+    },
     async ask({ node }, words) {
-      const record = nodes.cluster.nodes.find((each) => endpointOf(each) === node);
+      const record = cluster.nodes.find((each) => endpointOf(each) === node);
       return nodes.ask(record ?? notFound('node', node), words, LONG_REPLY_MS_MAX);
     },
   };

@@ -32,6 +32,8 @@ export interface Reach {
   readonly secrets: readonly string[];
   /** The view that stands in for that of the config servers while they are down. */
   readonly view?: ClusterView | null;
+  /** The newest view that is known without asking. A cluster of the admin has its records instead. */
+  readonly lastView?: ClusterView | null;
 }
 
 /** Finds the cluster that a request names. @throws Problem not-found */
