@@ -223,7 +223,7 @@ describe.skipIf(CHROMIUM === '')('the console (needs chromium)', () => {
   test('a drill needs the name of the cluster, and has a report', async () => {
     await visitor.go('drills');
     await visitor.press('Run drill');
-    await visitor.fill({ Cluster: 'orders', Failure: 'proxy-kill', Seconds: '5' });
+    await visitor.fill({ Cluster: 'orders', Failure: 'proxy-kill', Seconds: '60' });
     await visitor.press('Show plan');
     await visitor.press('Hit 1 node');
     await visitor.inspect('drill-question');
