@@ -54,12 +54,19 @@ test('at a proxy, the readers of other keys do not wait behind one that is held'
 });
 
 test('a master that is cut off acknowledges and shows nothing that its successor lacks', async () => {
-  await using cluster = await startCluster({ groups: 1, replicas: 2, settings: { 'down-after-ms': 300 } });
-  const [writer, reader] = [await connect(cluster.node(1)), await connect(cluster.node(1))];
+  await using cluster = await startCluster({ groups: 1, replicas: 2, settings: CALM });
+  const [writer, reader, operator] = await Promise.all([1, 1, 1].map((name) => connect(cluster.node(name))));
   expect(await writer.ask('SET a old')).toBe('OK');
-  await cluster.partition(['1 master']);
-  const write = writer.ask('SET a new');
+  // The write must run while the master has its lease, so only the replicas are cut off at first.
+  await operator.ask('CONFIG SET write-quorum-timeout 60000');
+  await cluster.partition(['1 master'], ['server 1.2', 'server 1.3']);
+  const write = writer.ask('MSET a new b new');
+  await poll(() => fieldOf(cluster, 'db0')).toMatch(/^keys=2/);
   const read = reader.ask('GET a');
+  await cluster.partition(['1 master']);
+  // Now the master tries to go on without its replicas, and the config servers replace it.
+  expect(await operator.ask('CONFIG SET write-quorum-timeout 3000')).toBe('OK');
+  await cluster.control('SET', 'down-after-ms', 300);
   await cluster.settled();
   // The client must not be kept for the whole partition.
   expect(await write).toMatch(/closed/);
