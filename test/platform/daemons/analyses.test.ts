@@ -24,9 +24,8 @@ let first: AnalysisDescription;
 beforeAll(async () => {
   build();
   testbed = await Testbed.start({ adminArgs: ['--scrape-interval-ms', '1000'] });
-  await testbed.cachectl(
-    'clusters create shop --replicas 2 --configs 1 --proxies 1 --balancers 0 --setting appendonly=no --yes',
-  );
+  // With a stored setting, the config servers would read the masters every 5 s, and the first test would blame the analysis.
+  await testbed.cachectl('clusters create shop --replicas 2 --configs 1 --proxies 1 --balancers 0 --yes');
   // On a busy machine, roles could change during a test.
   await testbed.cachectl('--cluster shop failover pause');
   await write(KEYS);
@@ -91,9 +90,8 @@ async function beginWaiting(): Promise<[string, Node]> {
 
 test('counts every key once, and sends the masters nothing', async () => {
   const masters = await nodesIn('master');
-  // Monitoring, and this test, use these commands all the time. With the last two, the config servers compare the libraries every 5 s.
-  const isRoutine =
-    /^cmdstat_(info|ping|auth|hello|setrange|replconf|config\||slowlog|latency|client\||node|lease|slotcache\|expect|function\|list)/;
+  // Monitoring, and this test, use these commands all the time.
+  const isRoutine = /^cmdstat_(info|ping|auth|hello|setrange|replconf|config\||slowlog|latency|client\||node|lease)/;
   const counters = async (): Promise<string[]> =>
     (await Promise.all(masters.map((node) => ask(node, 'INFO commandstats stats'))))
       .flatMap((text) => text.match(/^(cmdstat_.*?calls=|sync_\w+:)\d+/gm)!)
