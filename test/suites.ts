@@ -90,8 +90,8 @@ const simulatesRealNodes = matching(/^sim\/real-nodes\//);
 const usesSockets = matching(/^(net|compatibility\/(clients|transcripts))\//);
 /** All rounds of the moves take two minutes, so the gate plays few of them, like those of any other medium file. */
 const isSimulation = matching(/^sim\/(?!real-nodes\/moves\/simulation$)/);
-/** The search for each deliberate bug takes several seeds. It tests the simulation, not the nodes. */
-const searchesBugs = matching(/^sim\/real-nodes\/.*\/mutants$/);
+/** The search for each deliberate bug takes several seeds, and the aimed faults of the whole system take minutes. */
+const isLeftToSearch = matching(/^sim\/real-nodes\/(.*\/mutants|system\/system)$/);
 const isCrashTest = matching(/^platform\/daemons\/(crash-matrix|backup-s3|managed-tls)$/);
 
 /** A suite of the slow files that match. */
@@ -103,15 +103,12 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   // The gate runs these.
   quick: { has: (name) => !isSlow(name) && !isMedium(name) && !simulatesRealNodes(name) },
   medium: { has: (name) => !isSlow(name) && !isLeftToRounds(name) && (isMedium(name) || usesSockets(name)) },
-  simulations: { has: (name) => isSimulation(name) && !isSlow(name) && !searchesBugs(name), isFull: true },
-  clusters: {
-    has: matching(/^(package\/installed\/production|drill\/(each|availability\/upgrade)-drill)$/),
-    isSerial: true,
-  },
+  simulations: { has: (name) => isSimulation(name) && !isSlow(name) && !isLeftToSearch(name), isFull: true },
+  clusters: { has: matching(/^drill\/(each|availability\/upgrade)-drill$/), isSerial: true },
 
   // Each of these is in the part of .ci/release that has its name.
   rounds: { has: (name) => !isSlow(name) && !isSimulation(name), isFull: true },
-  search: { has: searchesBugs, isFull: true },
+  search: { has: isLeftToSearch, isFull: true },
   daemons: slow(/^(cluster|net|programs|storage|testing|nodes\/(server|widest))\//, /^nodes\/proxy\/cut-off/),
   drills: slow(/^drill\/(each-drill|availability\/|cluster-clients\/|linearizable\/)/),
   peers: slow(/^(compatibility|operations|values|parts\/external|nodes\/(mirror|proxy\/external))\//),

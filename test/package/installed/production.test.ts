@@ -8,7 +8,6 @@ import { afterAll, beforeAll, expect, onTestFailed, onTestFinished, test } from 
 import { CacheError, realTimers } from '../../../src/base';
 import { Client } from '../../../src/net';
 import { Zones } from '../../harness/zones';
-import { rounds } from '../../rounds';
 import { hasMachines, Machine } from './machine';
 import { blocksOf, textOf } from './pages';
 import { emptyProject, install, pack } from './project';
@@ -170,11 +169,8 @@ test.skipIf(!hasMachines)('the guide to production', { timeout: GUIDE_MS_MAX }, 
   expect([...untried]).toEqual([]);
 });
 
-// The gate plays only the guide.
-test
-  .skipIf(!hasMachines)
-  .each(rounds([], ['bad input changes nothing, a crash is attested, and a spare machine takes over']))(
-  '%s',
+test.skipIf(!hasMachines)(
+  'bad input changes nothing, a crash is attested, and a spare machine takes over',
   async () => {
     const machine = new Machine('trial', project);
     onTestFailed(() => void (hasFailed = true));
