@@ -85,11 +85,7 @@ export class Observer {
       ...outline.nodes.filter(({ kind }) => kind !== 'config'),
       ...(survey.outage === null ? configs : []),
     ];
-    return new Nodes(
-      this.world.timers,
-      { ...outline, nodes },
-      { ...reach, view: survey.outage === null ? null : survey.view, lastView: survey.view },
-    );
+    return new Nodes(this.world.timers, { ...outline, nodes }, { ...reach, lastView: survey.view });
   }
 
   /** Null until a config server or a data node has answered. */

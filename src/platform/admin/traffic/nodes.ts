@@ -30,8 +30,6 @@ export interface Reach {
   readonly relay?: (proxy: NodeRecord, words: readonly CommandArgument[], limitMs: number) => Promise<unknown>;
   /** No answer may show these. */
   readonly secrets: readonly string[];
-  /** The view that stands in for that of the config servers while they are down. */
-  readonly view?: ClusterView | null;
   /** The newest view that is known without asking. A cluster of the admin has its records instead. */
   readonly lastView?: ClusterView | null;
 }
@@ -129,7 +127,9 @@ export class Nodes extends ConfigClient {
   }
 
   override async view(): Promise<ClusterView> {
-    return this.reach.view ?? super.view();
+    // While the config servers are down, the console lists none of them.
+    const { lastView } = this.reach;
+    return lastView && nodesOf(this.cluster, 'config').length === 0 ? lastView : super.view();
   }
 
   /** Null if it takes longer than a node may take. */

@@ -6,7 +6,7 @@ import { closeMatching, readClients } from '../../../../src/platform/admin/traff
 import { Nodes } from '../../../../src/platform/admin/traffic/nodes';
 import { ClusterView } from '../../../../src/slots';
 
-const [PROXY, SERVER] = ['10.0.0.1:6380', '10.0.0.1:6381'];
+const [PROXY, SERVER, CONFIG] = ['10.0.0.1:6380', '10.0.0.1:6381', '10.0.0.1:6382'];
 const members = [{ host: '10.0.0.1', port: 6381, zone: '', role: 'master', announcement: 'direct=6383' }] as const;
 const lastView = new ClusterView({
   version: 1,
@@ -19,7 +19,7 @@ test.each([
   ['clients of Redis Cluster, at the admin', { 'cluster-clients': true }, {}, ['proxy', 'cluster']],
   ['a cluster that has only proxies', {}, {}, ['proxy']],
 ])('%s', async (_, spec, reach, ways) => {
-  const cluster = { spec, nodes: [nodeAt('proxy', PROXY), nodeAt('server', SERVER)] };
+  const cluster = { spec, nodes: [nodeAt('proxy', PROXY), nodeAt('server', SERVER), nodeAt('config', CONFIG)] };
   const nodes = new Nodes(realTimers, cluster as any, reach as any);
   const closedAt: string[] = [];
   nodes.ask = async ({ id }, words) =>
