@@ -78,7 +78,8 @@ export async function startStage(given: { mirror?: Settings; proxy?: Settings; i
 
   async function begin(direction: 'from' | 'to', external: { port: number }): Promise<void> {
     await must(`dualwrite start --${direction} ${addressOf(external)}`);
-    await shows({ state: 'following', problem: '' });
+    // On a busy machine, the copy of large values takes longer than a poll waits by default.
+    await expect.poll(show, { timeout: 120_000 }).toMatchObject({ state: 'following', problem: '' });
   }
   const isVerified = async () => expect(await ctl('dualwrite verify')).toMatch(/^0 (?:.*\n)*0 differing keys of [1-9]/);
   return {
