@@ -1,8 +1,9 @@
 /**
  * Tests SCAN through the proxy: every key of every group comes once, and cursors from clients are not trusted.
  */
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
 import type { Client } from '../../../src/net';
+import { memoryClient } from '../../harness/memory-client';
 import { keysByGroup, outcome, TestCluster, viewOf } from './cluster';
 
 const [ONE, TWO, THREE] = keysByGroup();
@@ -68,4 +69,25 @@ test('a scan continues if a group is gone, and ends after the last one', async (
   expect(await scanAll(cursorOf(2, 2))).toEqual([THREE]);
   expect(await scanAll(cursorOf(4))).toEqual([]);
   expect(await scanAll('18446744073709551615')).toEqual([]);
+});
+
+test('no key is missed if a page that was meant for a master is sent to its successor', async () => {
+  const { proxy, servers } = cluster;
+  const keys = KEYS.map((key) => `{a}${key}`);
+  for (const { node } of servers)
+    await memoryClient(node).pipeline([['FLUSHALL'], ...keys.map((key) => ['SET', key, 'x'])]);
+  const [before, { members }] = [viewOf([1], 2), viewOf([2]).groups[0]];
+  proxy.acceptView(before);
+  vi.spyOn(proxy, 'isFollower', 'get').mockReturnValue(true);
+  const [cursor, first] = (await client.command('SCAN', '0', 'COUNT', '200')) as Page;
+  // The master is replaced at the end of the turn, before the next page is written.
+  const failOver = (): void => {
+    servers[0].breakLinks();
+    proxy.acceptView(before.with({ version: 3, groups: [{ id: 1, epoch: 2, members }] }));
+  };
+  vi.spyOn(proxy.backends, 'ownersOf').mockImplementationOnce((...args) => {
+    proxy.turn.join({ inTurn: false, flush: failOver });
+    return proxy.backends.ownersOf(...args);
+  });
+  expect(new Set([...first, ...(await scanAll(cursor, 'COUNT', '1000'))])).toEqual(new Set(keys));
 });

@@ -93,14 +93,17 @@ export function pageRequestOf(
       : stretchByGroup(node, owners, cursor, isWhole);
   if (stretch === null) return known((_, reply) => replyPage(reply, 0n, NO_KEYS));
   const { after, end, first, from, includes, server } = stretch;
+  const { id } = server.group;
   const start = startAt(node, server);
   const merge: Merger = ([part], writer) => {
     const [text, keys] = elementsOf(part);
     // An external server may be the proxy of another cluster.
     const next = cursorOf(contentOf(text), node.external.isAt(server.member) ? CURSORS - start : SERVER_CURSORS);
     const hasMoved = isWhole && layout !== node.backends.layout && NOT_RUN.test(errorTextOf(part));
+    // A command that was not written yet is sent to the next master as it is, with the cursor of the former one.
+    const isReplaced = start !== startAt(node, node.backends.ofGroup(id, lane) ?? server);
     // An empty page makes the client ask the next master.
-    if ((hasMoved || errorTextOf(part).startsWith('UNKNOWNOUTCOME')) && node.isFollower && start > 0n)
+    if ((hasMoved || isReplaced || errorTextOf(part).startsWith('UNKNOWNOUTCOME')) && node.isFollower && start > 0n)
       return replyPage(writer, start + first, NO_KEYS);
     if (isError(part)) return writer.raw(part);
     if (next === null || keys === undefined) return writer.error(BAD_PART);

@@ -23,7 +23,7 @@ const NO_ANSWER_YET = 'no answer yet';
 export class ExternalRoute {
   /** Why the last probe has failed; null if the proxy could log in at all masters. */
   problem: string | null = NO_ANSWER_YET;
-  /** A small number that very likely changes with the masters and their slots. It is the same in all proxies. */
+  /** A small number that changes with the masters and their slots. It is very likely the same in all proxies. */
   stamp = 0;
   private readonly watcher: TopologyWatcher;
   private readonly dialMaster: Dial;
@@ -93,7 +93,9 @@ export class ExternalRoute {
     const isFirst = this.masters.length === 0;
     const signature = ascii(topology.signature);
     this.masters = masters;
-    this.stamp = (crc32(signature, 0, signature.length) >>> 0) % TOPOLOGY_STAMPS;
+    const stamp = (crc32(signature, 0, signature.length) >>> 0) % TOPOLOGY_STAMPS;
+    // If two topologies in a row had one stamp, a scan would not notice the change, and would miss keys.
+    this.stamp = stamp === this.stamp && !isFirst ? (stamp + 1) % TOPOLOGY_STAMPS : stamp;
     if (topology.kind === 'cluster') this.map ??= new ClusterMap(topology, this.refresh);
     this.map?.follow(topology);
     for (const connection of connections) {
