@@ -87,14 +87,19 @@ async function startLogWriters(port: number) {
     await client.close();
     return acknowledged;
   });
-  void Promise.allSettled(writers);
+  const all = Promise.all(writers);
+  all.catch(() => undefined);
   onTestFinished(() => void (isOver = true));
   return {
     errors,
-    advance: () => expect.poll(() => count - errors.size, PATIENCE).toBeGreaterThan(count - errors.size + 100),
+    advance() {
+      const progress = () => ({ written: count - errors.size, errors: new Set(errors.values()) });
+      const wanted = progress().written + 100;
+      return Promise.race([all, expect.poll(progress, PATIENCE).toSatisfy(({ written }) => written > wanted)]);
+    },
     stop() {
       isOver = true;
-      return Promise.all(writers);
+      return all;
     },
   };
 }
