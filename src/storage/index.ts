@@ -127,7 +127,7 @@ export {
   STEPS_MAX,
   USE_CREDIT,
 } from './victims/s3fifo';
-export { forEachKey, scan } from './walk';
+export { CURSOR_STEP, forEachKey, scan } from './walk';
 export {
   CHANGES_MARK,
   CONSUMER_ACTIVE,

@@ -2,7 +2,7 @@
  * Iteration over the keys of a database in order of (slot, hash): for SCAN, KEYS, and all operations that must
  * visit every key.
  *
- * A position in this order is one number, slot × 2^32 + hash, which is also SCAN's cursor. Growth, splits and
+ * A position in this order is one number, slot × 2^32 + hash, from which SCAN makes its cursor. Growth, splits and
  * merges of tables do not affect positions. Therefore a SCAN returns a key exactly once if it exists from the
  * first call to the last, and at most once if it is added or removed in between.
  */
@@ -14,13 +14,17 @@ import { HASH_LIMIT, SCAN_STEP_MAX } from './tables/tables';
 /** The first position after all keys. */
 const END = SLOT_COUNT * HASH_LIMIT;
 
+/** A scan stops only at multiples of this, which leaves the lowest bits of a cursor to the caller. */
+export const CURSOR_STEP = 1024;
+const HASHES: number[] = [];
+
 /** The list of the last scan, which has grown already. A scan takes it, because `visit` may start another one. */
 let spareRecords: Address[] | null = null;
 
 /**
  * Visits about `count` keys, starting at `cursor` (0 to begin), but always all keys of one hash. Returns the next
- * cursor, or 0 at the end. `visit` receives a record that is valid during this call. It may remove this key, but
- * no other.
+ * cursor, which is a multiple of 1024, or 0 at the end. `visit` receives a record that is valid during this call. It may
+ * remove this key, but no other.
  * @param skipped by slot: 1 if its keys are left out
  */
 export function scan(
@@ -34,18 +38,25 @@ export function scan(
   spareRecords = null;
   let position = cursor;
   let left = count;
-  while (left > 0) {
+  let lastVisited = -1;
+  while (left > 0 || lastVisited >= stepOf(position)) {
     position = skipEmpty(database, position, skipped);
     if (position >= END) break;
     const slot = Math.floor(position / HASH_LIMIT);
-    const step = Math.min(left, SCAN_STEP_MAX);
-    position = slot * HASH_LIMIT + database.keys.collect(slot, position - slot * HASH_LIMIT, step, records);
+    const first = slot * HASH_LIMIT;
+    const limit = Math.max(1, Math.min(left, SCAN_STEP_MAX));
+    position = first + database.keys.collect(slot, position - first, limit, records, HASHES);
+    if (records.length > 0) lastVisited = first + HASHES[records.length - 1];
     left -= records.length;
     for (const record of records) if (database.expiring === 0 || !database.removeIfExpired(record)) visit(record);
   }
   spareRecords = records;
   position = skipEmpty(database, position, skipped);
-  return position >= END ? 0 : position;
+  return position >= END ? 0 : stepOf(position);
+}
+
+function stepOf(position: number): number {
+  return Math.floor(position / CURSOR_STEP) * CURSOR_STEP;
 }
 
 /** Visits every key of a database. `visit` may remove the key that it receives, but no other. */

@@ -19,7 +19,6 @@ import { parseCursor, ScanOptions } from './scan-arguments';
 /** With 18 bits of the stamp and 32 of the position, a cursor then just fits into a double, in which some clients keep it. */
 const PASSES_MAX = 8;
 const STAMPS = 2 ** 18;
-const NO_NAME = new Uint8Array(0);
 const TOO_MANY_PASSES = `ERR this scan has changed its server ${PASSES_MAX} times; send all its steps to the master`;
 
 /** A collection whose elements have names: fields or members. */
@@ -54,7 +53,7 @@ export function replyScan<T extends Scannable>(call: Call, type: T, replyTail: (
   const found = new NumberList();
   const name = new Bytes();
   // No stamp is 0, so that a cursor of Redis or of an older release is not taken for ours.
-  const stamp = 1 + (call.keyspace.hash.of(NO_NAME, 0, 0) % (STAMPS - 1));
+  const stamp = 1 + (call.keyspace.hash.stamp % (STAMPS - 1));
   const head = Math.floor(cursor / HASH_LIMIT);
   const isOurs = Math.floor(head / PASSES_MAX) === stamp;
   const pass = (head % PASSES_MAX) + (isOurs || cursor === 0 ? 0 : 1);

@@ -6,12 +6,15 @@
 import { readInt32, wordsOf, type Random } from '../../base';
 
 export class KeyHash {
+  /** It very likely differs between two secrets. A cursor has a part of it, because its position holds only for one secret. */
+  readonly stamp: number;
   private readonly k0: number;
   private readonly k1: number;
 
   constructor(random: Random) {
     this.k0 = random.uint32() | 0;
     this.k1 = random.uint32() | 0;
+    this.stamp = this.of(new Uint8Array(0), 0, 0) >>> 2;
   }
 
   /** The hash of `buffer[start, end)`: an integer in [0, 2^32). */

@@ -199,7 +199,7 @@ export class Clients {
         [cursor] = page as [string];
         yield this.cluster.random.below(20);
       } while (cursor !== '0');
-      // As with Redis, a cursor does not survive a restart of the same master.
+      // A cursor overlooks one in 1,023 restarts of the same master.
       if (
         GROUPS.some(
           (group, i) => this.cluster.masterOf(group) === masters[i][0] && masters[i][0].node !== masters[i][1],

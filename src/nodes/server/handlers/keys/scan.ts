@@ -10,7 +10,7 @@ import type { User } from '../../../../parts/acl';
 import { NamePattern, parseCursor, ScanOptions, type Call, type Handler, type KeyOrder } from '../../../../parts/call';
 import type { generic, Handlers } from '../../../../commands';
 import { NO_HOME, SLOT_COUNT } from '../../../../slots';
-import { forEachKey, NumberList, scan, type Address } from '../../../../storage';
+import { CURSOR_STEP, forEachKey, HASH_LIMIT, NumberList, scan, type Address } from '../../../../storage';
 import { TYPE_NAMES } from '../../../../values';
 
 /** Type filter if SCAN has no TYPE. */
@@ -45,15 +45,17 @@ export const scanHandlers = {
       const type = TYPE_NAMES.findIndex((name) => call.is(options.typeAt, name.toLowerCase()));
       filter.type = type < 0 ? UNKNOWN_TYPE : type;
     }
+    // Each process has its own order within a slot, so with the cursor of another one that slot begins again.
+    const stamp = 1 + (call.keyspace.hash.stamp % (CURSOR_STEP - 1));
     const next = scan(
       call.database,
-      cursor,
+      cursor - (cursor % CURSOR_STEP === stamp ? stamp : cursor % HASH_LIMIT),
       options.count,
       (record) => filter.visit(record),
       skippedTables(call, options.pattern),
     );
     call.reply.array(2);
-    call.reply.bulkInteger(next);
+    call.reply.bulkInteger(next === 0 ? 0 : next + stamp);
     filter.reply();
   },
 } satisfies Partial<Handlers<typeof generic, Handler>>;

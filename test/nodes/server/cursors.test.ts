@@ -1,4 +1,4 @@
-/** HSCAN, SSCAN and ZSCAN that go on at another process, as after a failover, a restart or a move. */
+/** Scans that go on at another process, as after a failover, a restart or a move. */
 import { describe, expect, test } from 'vitest';
 import { JournaledNode } from './journaled';
 
@@ -43,4 +43,22 @@ describe.each([
   test('fails if two servers are asked in turn', () => {
     expect(scanAll((step) => step % 2)).toMatch(/^-ERR this scan has changed its server 8 times/);
   });
+});
+
+test('SCAN returns each key of a crowded slot once, and misses none at another process', () => {
+  const keys = Array.from({ length: 20_000 }, (_, i) => `{a}${i}`);
+  const [first, second] = [1, 2].map((seed) => new JournaledNode(seed).client());
+  for (const client of [first, second]) for (const key of keys) client.say('SET', key, '1');
+  function scanAll(later: typeof first): string[] {
+    const found: string[] = [];
+    let cursor = '0';
+    do {
+      const reply = (found.length < keys.length / 2 ? first : later).say('SCAN', cursor, 'COUNT', '1');
+      found.push(...(reply.match(/{a}\d+/g) ?? []));
+      cursor = reply.split('\r\n')[2];
+    } while (cursor !== '0');
+    return found.sort();
+  }
+  expect(scanAll(first)).toEqual(keys.toSorted());
+  expect(new Set(scanAll(second))).toEqual(new Set(keys));
 });
