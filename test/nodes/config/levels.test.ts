@@ -36,6 +36,10 @@ const RELEASED = [
     commands: `rename-hosts reserve-stop`,
     settings: `backup-every backup-keep backup-keep-last restore-placement`,
   },
+  {
+    commands: `note-confirmers note-deletion`,
+    settings: ``,
+  },
 ];
 
 const SETTING_LEVELS = Object.fromEntries(Object.entries(STORED_SETTINGS).map(([name, { level }]) => [name, level]));
@@ -46,7 +50,7 @@ const namesAt = (levels: Record<string, number>, level: number): string[] =>
 
 test.each([...RELEASED.keys()])('level %i has the commands and settings with which it was released', (level) => {
   expect(namesAt(COMMAND_LEVELS, level)).toEqual(RELEASED[level].commands.split(/\s+/));
-  expect(namesAt(SETTING_LEVELS, level)).toEqual(RELEASED[level].settings.split(/\s+/));
+  expect(namesAt(SETTING_LEVELS, level)).toEqual(RELEASED[level].settings.match(/\S+/g) ?? []);
 });
 
 test('this version reaches the level of each command and setting', () => {
