@@ -1,10 +1,9 @@
 import { readdirSync, writeFileSync } from 'node:fs';
-import { isBuiltin } from 'node:module';
-import { dirname, relative } from 'node:path';
-import { transform, type TransformOptions } from 'esbuild';
-import MagicString from 'magic-string';
+import { posix, relative } from 'node:path';
 import { defineConfig, type Options } from 'tsup';
 import manifest from './package.json';
+import { BANNER, renderChunk, REQUIRED, type Chunk } from './scripts/build-chunk';
+import { linesOf, packLines, type Lines } from './scripts/build-lines';
 
 /** The entry point `slotcache/<name>` is dist/<name>/index.js, which is built from src/public/<name>.ts. */
 const library = Object.fromEntries(
@@ -33,75 +32,6 @@ const small = { 'small/slot-of': 'src/slots/slot-of.ts', 'small/encode-command':
 /** With a chunk of its own, valibot is loaded only by the entry points that read JSON. */
 const json = { 'small/json': 'src/base/json.ts' };
 
-const IMPORT = /^import (?:(.*) from )?".*";\n/gm;
-const EXPORT = /^export \{(.*)\};\n/m;
-
-type Plugin = NonNullable<Options['plugins']>[number];
-type Chunk = Parameters<NonNullable<Plugin['renderChunk']>>[1];
-
-/** Only the build of the package has source maps, because they take most of its time. */
-function resultOf(text: MagicString, { map, path }: Chunk) {
-  return {
-    code: text.toString(),
-    ...(map && { map: text.generateMap({ source: path, hires: 'boundary' }).toString() }),
-  };
-}
-
-/** esbuild continues the source map at the end of its input, so one result can pass through it again. */
-async function transformed(input: { code: string; map?: string }, { map, path }: Chunk, options: TransformOptions) {
-  const comment = input.map
-    ? `\n//# sourceMappingURL=data:application/json;base64,${Buffer.from(input.map).toString('base64')}`
-    : '';
-  const output = await transform(input.code + comment, {
-    ...options,
-    sourcemap: Boolean(map),
-    sourcefile: path,
-    sourcesContent: false,
-  });
-  return { code: output.code, ...(map && { map: output.map }) };
-}
-
-/** Returns the local name of each binding in a clause such as `a, { b, c as d }`. */
-const importedNames = (clause = ''): string[] => clause.match(/[\w$]+(?=\s*(?:[,}]|$))/g) ?? [];
-
-/**
- * Puts the code of a chunk into a function, whose parameters are the imports. V8 folds the variables of a function into
- * compiled code if nothing assigns to them. At the top of a module it does so only for a `const` that is not exported, and
- * loads and checks every other constant, function and class at each use.
- *
- * So a binding is copied once. That is correct, because chunks have no cycles and no module has an `export let`.
- */
-const foldConstants: Plugin = {
-  name: 'fold-constants',
-  renderChunk(code, chunk) {
-    const exported = EXPORT.exec(code)?.[1].split(',');
-    if (chunk.entryPoint !== undefined || exported === undefined) return null;
-    const imports = [...code.matchAll(IMPORT)];
-    const parameters = imports.flatMap(([, clause]) => importedNames(clause)).join(', ');
-    const names = exported.map((each) => each.trim().split(' as '));
-    const text = new MagicString(code)
-      .replace(IMPORT, '')
-      .replace(EXPORT, '')
-      .prepend(`const [${names.map((_, i) => `$${i}`).join(', ')}] = (function (${parameters}) {\n`)
-      .prepend(imports.map(([line]) => line).join(''))
-      .append(`return [${names.map(([local]) => local).join(', ')}];\n})(${parameters});\n`)
-      .append(`export { ${names.map((name, i) => `$${i} as ${name.at(-1)}`).join(', ')} };\n`);
-    return resultOf(text, chunk);
-  },
-};
-
-/**
- * Comments are a sixth of the code that Node must parse at each start, and their characters beyond ASCII make it keep
- * the whole text with two bytes each. The second pass restores the lines, which the other plugins read.
- */
-const dropComments: Plugin = {
-  name: 'drop-comments',
-  renderChunk: async (code, chunk) =>
-    transformed(await transformed({ code }, chunk, { minifyWhitespace: true }), chunk, {}),
-};
-
-/** These dependencies are CommonJS, and every node needs them. */
-const REQUIRED = ['denque', 'eventemitter3'];
 const REQUIRING_FILE = 'dist/required.cjs';
 /**
  * Tools such as the standalone build of Next.js copy only the files that a program refers to. This function is never called. It
@@ -116,90 +46,56 @@ ${readdirSync('native')
   .map((name) => `  require("fs").statSync(require("path").join(__dirname, "../native/${name}"));\n`)
   .join('')}};\n`;
 
-/** Turns the clause of an import into declarations that take their values from an expression. */
-const declarationsOf = (clause: string, value: string): string =>
-  clause
-    .match(/\{.*\}|[\w$]+(?=,|$)/g)!
-    .map((names) => `const ${names.replaceAll(' as ', ': ')} = ${value};\n`)
-    .join('');
+type Plugin = NonNullable<Options['plugins']>[number];
 
-/**
- * Avoids three costs of `import`, which together are a tenth of the start of a server (measured, Node 20):
- *
- * - An entry point imports chunks of which it uses nothing. The library has no side effects, so these imports go.
- * - Node reads every export of a built-in module, and so loads what it would load lazily, such as WebCrypto.
- * - Node scans the text of a CommonJS module for its exports. It need not scan those that a short file requires.
- *
- * Built-in modules are also taken past the `require` of a test runner, which may return mocks of them.
- */
-const cheapenImports: Plugin = {
-  name: 'cheapen-imports',
-  renderChunk(code, chunk) {
-    const { entryPoint, path } = chunk;
-    if (this.options.outDir !== 'dist' || (entryPoint !== undefined && !/^src\/(public|testing)\//.test(entryPoint)))
-      return null;
-    const heads = new Set<string>();
-    // A bundled library needs this global as soon as it is loaded, and Jest's jsdom lacks it.
-    if (code.includes('new TextDecoder(')) heads.add('const { TextDecoder } = process.getBuiltinModule("util");\n');
-    const body = new MagicString(code).replace(IMPORT, (line: string, clause?: string) => {
-      const source = line.split('"')[1];
-      if (clause === undefined) return '';
-      // The `createRequire` of Jest must find ioredis, so that the kit and the test share it.
-      if (this.format === 'cjs' && source === 'module') return line;
-      if (isBuiltin(source)) return declarationsOf(clause, `process.getBuiltinModule("${source}")`);
-      if (!REQUIRED.includes(source)) return line;
-      heads.add(`import $required from "./${relative(dirname(path), REQUIRING_FILE).replaceAll('\\', '/')}";\n`);
-      return declarationsOf(clause, `$required["${source}"]`);
-    });
-    return resultOf(body.prepend([...heads].join('')), chunk);
-  },
-  buildEnd() {
-    const lines = REQUIRED.map((name) => `exports["${name}"] = require("${name}");\n`);
-    if (this.options.outDir === 'dist') writeFileSync(REQUIRING_FILE, lines.join('') + TRACED_FILES);
-  },
-};
+/** Writes the package: each chunk for `import`, those of the library also for `require`, and the table of their lines. */
+function packageFiles(): Plugin {
+  const chunks = new Map<string, Chunk & { imports: string[] }>();
+  const lines = new Map<string, Lines>();
+  const nameOf = (path: string): string => relative('dist', path).replaceAll('\\', '/').replace(/\.js$/, '');
+  return {
+    name: 'package-files',
+    renderChunk(code, info) {
+      const name = nameOf(info.path);
+      const chunk = {
+        code,
+        isEntryPoint: info.entryPoint !== undefined,
+        requiringFile: `./${posix.relative(posix.dirname(`dist/${name}`), REQUIRING_FILE)}`,
+        imports: info.imports!.filter(({ external }) => !external).map(({ path }) => nameOf(path)),
+      };
+      chunks.set(name, chunk);
+      lines.set(name, linesOf(info.map as string));
+      // Without a map, tsup writes no file for it and no comment that names one.
+      info.map = null;
+      return { code: renderChunk(chunk, 'js') };
+    },
+    buildEnd() {
+      const required = new Set(Object.keys(library));
+      for (const name of required) {
+        const chunk = chunks.get(name)!;
+        for (const imported of chunk.imports) required.add(imported);
+        // `require('ioredis')` returns a class, so its replacement must too. The class has the other exports as properties.
+        const tail = name === 'testing/ioredis/index' ? 'module.exports=exports.default;\n' : '';
+        writeFileSync(`dist/${name}.cjs`, renderChunk(chunk, 'cjs') + tail);
+      }
+      const exported = REQUIRED.map((name) => `exports["${name}"] = require("${name}");\n`);
+      writeFileSync(REQUIRING_FILE, exported.join('') + TRACED_FILES);
+      packLines(lines);
+    },
+  };
+}
 
-/**
- * Blanks are a fifth of the code of a chunk. Its names stay, and its lines stay short, for stack traces.
- * CommonJS keeps them: the source map of tsup's conversion is right only for whole lines, so each statement needs its own.
- */
-const dropBlanks: Plugin = {
-  name: 'drop-blanks',
-  async renderChunk(code, chunk) {
-    if (chunk.entryPoint !== undefined || this.format === 'cjs') return null;
-    // A limit on lines would also break the path of an import, which not every tool can read.
-    const imports = code.match(IMPORT) ?? [];
-    const exported = EXPORT.exec(code)?.[0] ?? '';
-    const bare = resultOf(new MagicString(code).replace(IMPORT, '').replace(EXPORT, ''), chunk);
-    const body = await transformed(bare, chunk, { minifyWhitespace: true, lineLimit: 200 });
-    // In a source map, a semicolon ends a line.
-    const map = body.map?.replace('"mappings": "', `$&${';'.repeat(imports.length)}`);
-    return { code: imports.join('') + body.code + exported, ...(map && { map }) };
-  },
-};
-
-/** `require('ioredis')` returns a class, so its replacement must too. The class has the other exports as properties. */
-const exportClass: Plugin = {
-  name: 'export-class',
-  renderChunk(code, { entryPoint }) {
-    const isReplacement = this.format === 'cjs' && entryPoint === library['testing/ioredis/index'];
-    return isReplacement ? { code: `${code}module.exports = exports.default;\n` } : null;
-  },
+/** The tools measure and simulate the code in the form that the package has. */
+const toolFiles: Plugin = {
+  name: 'tool-files',
+  renderChunk: (code, { entryPoint }) => ({
+    code: renderChunk({ code, isEntryPoint: entryPoint !== undefined, requiringFile: null }, 'js'),
+  }),
 };
 
 /** scripts/build.mjs chooses one of these passes by its name. */
 const PASSES: Record<string, Options> = {
-  esm: { entry: { ...library, ...programs, ...small, ...json }, format: 'esm' },
-  // The addon is found by `createRequire`, which takes a URL or a path.
-  cjs: {
-    entry: { ...library, ...json },
-    format: 'cjs',
-    define: { 'import.meta.url': '__filename' },
-    // tsup would turn each of these operators into a call with closures.
-    esbuildOptions(options) {
-      options.supported = { 'optional-chain': false, 'nullish-coalescing': false };
-    },
-  },
+  code: { entry: { ...library, ...programs, ...small, ...json }, sourcemap: true, plugins: [packageFiles()] },
   tools: {
     outDir: 'build',
     external: ['bullmq'],
@@ -211,16 +107,23 @@ const PASSES: Record<string, Options> = {
       fuzz: 'test/fuzz/index.ts',
       sim: 'test/sim/main.ts',
     },
-    format: 'esm',
+    plugins: [toolFiles],
   },
 };
 
-export default defineConfig(({ name = 'esm' }) => ({
+export default defineConfig(({ name = 'code' }) => ({
   target: 'node26',
   platform: 'node',
+  format: 'esm',
   splitting: true,
   // We use a small part of valibot. Loading all of it would add about 2 % to the start of a data node (measured).
   noExternal: ['valibot'],
-  plugins: [dropComments, foldConstants, cheapenImports, dropBlanks, exportClass],
+  banner: { js: BANNER },
+  // Comments and blanks are a third of the code that Node must parse at each start. Names stay, and lines stay short, for stack traces.
+  minifyWhitespace: true,
+  esbuildOptions(options) {
+    options.lineLimit = 200;
+    options.sourcesContent = false;
+  },
   ...PASSES[name],
 }));

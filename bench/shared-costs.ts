@@ -1,7 +1,6 @@
 /**
  * What the guarantees of openCache cost: its CPU beside the last release, and beside ioredis with a Redis on the same machine.
  */
-import { execFileSync } from 'node:child_process';
 import { join } from 'node:path';
 import { sum } from '../src/base';
 import { newestPeers } from './peers';
@@ -19,8 +18,6 @@ interface Side {
 }
 
 export async function benchSharedCosts(options: Options): Promise<Report> {
-  // A private cache loads the test kit with require.
-  execFileSync(process.execPath, ['scripts/build.mjs', '--if-stale', 'cjs'], { cwd: join(import.meta.dirname, '..') });
   process.env['SLOTCACHE_DIR'] = scratchDirectory();
   const rounds = options.quick ? 3 : 9;
   const release = process.env['SLOTCACHE_LAST_RELEASE'];

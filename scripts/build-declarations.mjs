@@ -21,7 +21,7 @@ const ENTRIES = readdirSync('src/public', { recursive: true })
 export async function buildDeclarations() {
   const emitted = mkdtempSync(join(tmpdir(), 'slotcache-types-'));
   try {
-    const args = ['node_modules/tsgo/bin/tsc', '-p', 'tsconfig.build.json', '--outDir', emitted];
+    const args = ['node_modules/tsgo/bin/tsc', '-p', 'tsconfig.build.json', '--noCheck', '--outDir', emitted];
     await promisify(execFile)(process.execPath, args).catch((error) => {
       throw new Error(error.stdout || error.message);
     });

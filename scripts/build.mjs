@@ -1,6 +1,5 @@
 /**
- * `npm run build [-- --if-stale] [part …]`: builds the named parts. Without a name, or with `--package`, it builds dist/, the package as it is
- * published. Only that has the tables of lines for `slotcache trace`.
+ * `npm run build [-- --if-stale] [part …]`: builds the named parts. Without a name, it builds dist/, the package as it is published.
  *
  * The npm scripts and the tests ask only for the parts that they run, with `--if-stale`. A part is then built only if
  * one of its sources is newer than its last build.
@@ -13,27 +12,18 @@ const SOURCES = ['src', 'scripts', 'package.json', 'tsup.config.ts', 'tsconfig.j
 
 /** A part owns the files that match `files` below the folder of `stamp`. The time of `stamp` is that of its build. */
 const PARTS = {
-  /** The programs, the console, and the library for `import`. */
-  esm: {
+  /** The programs, the console, and the library for `import` and `require`. */
+  code: {
     sources: [...SOURCES, 'bin', 'console'],
     stamp: 'dist/index.js',
-    files: /\.js(\.br)?$/,
-    lines: 'dist/lines.js.br',
+    files: /\.(c?js|br)$/,
     async build() {
-      await bundle('esm', 'js');
+      await bundle('code');
       // This library is bundled, because it has no form that `require` can load under Jest.
       copyFileSync('node_modules/@exodus/bytes/LICENSE', 'dist/LICENSE.exodus-bytes.txt');
       copyFileSync('node_modules/valibot/LICENSE.md', 'dist/LICENSE.valibot.txt');
       (await import('./build-console.mjs')).buildConsole();
     },
-  },
-  /** The library for `require`. */
-  cjs: {
-    sources: SOURCES,
-    stamp: 'dist/index.cjs',
-    files: /\.cjs(\.br)?$/,
-    lines: 'dist/lines.cjs.br',
-    build: () => bundle('cjs', 'cjs'),
   },
   types: {
     sources: SOURCES,
@@ -51,11 +41,10 @@ const PARTS = {
 };
 
 const { values, positionals } = parseArgs({
-  options: { 'if-stale': { type: 'boolean' }, package: { type: 'boolean' } },
+  options: { 'if-stale': { type: 'boolean' } },
   allowPositionals: true,
 });
-const isPackage = positionals.length === 0 || values.package === true;
-const names = [...(isPackage ? ['esm', 'cjs', 'types'] : []), ...positionals];
+const names = positionals.length > 0 ? positionals : ['types', 'code'];
 if (!names.every((name) => Object.hasOwn(PARTS, name))) {
   console.error(`The parts of the build are: ${Object.keys(PARTS).join(', ')}`);
   process.exit(1);
@@ -64,14 +53,11 @@ const parts = names.map((name) => PARTS[name]).filter((part) => !values['if-stal
 if (parts.length > 0) console.log('Building slotcache …');
 await Promise.all(parts.map(buildPart));
 
-async function bundle(name, extension) {
-  const sourcemap = isPackage && extension !== undefined;
-  await (await import('tsup')).build({ name, silent: true, sourcemap });
-  if (sourcemap) (await import('./build-lines.mjs')).packLines(extension);
+async function bundle(name) {
+  await (await import('tsup')).build({ name, silent: true });
 }
 
-function isStale({ lines, sources, stamp }) {
-  if (isPackage && lines !== undefined && !existsSync(lines)) return true;
+function isStale({ sources, stamp }) {
   return !existsSync(stamp) || statSync(stamp).mtimeMs < newest(sources);
 }
 

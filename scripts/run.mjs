@@ -14,7 +14,7 @@ const NPM_CHECK_MS = 500;
 
 const [node, , name, ...args] = process.argv;
 const npm = process.env.npm_lifecycle_event === name ? findNpm() : null;
-const build = ['scripts/build.mjs', '--if-stale', 'esm', ...(name === 'start' ? [] : ['tools'])];
+const build = ['scripts/build.mjs', '--if-stale', 'code', ...(name === 'start' ? [] : ['tools'])];
 if (spawnSync(node, build, { stdio: 'inherit' }).status !== 0) process.exit(1);
 if (npm !== null) {
   endWithNpm();

@@ -3,7 +3,7 @@
  * as CommonJS, starts the programs and sends them commands. It tests the version of Node that runs it.
  */
 import assert from 'node:assert/strict';
-import { execFileSync, spawn } from 'node:child_process';
+import { execFileSync, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
@@ -14,10 +14,14 @@ const manifest = JSON.parse(readFileSync('package.json', 'utf8'));
 const project = mkdtempSync(join(tmpdir(), 'slotcache-smoke-'));
 process.on('exit', () => rmSync(project, { recursive: true, force: true }));
 
-const npm = (args, cwd) => execFileSync('npm', args, { cwd, encoding: 'utf8', stdio: ['ignore', 'pipe', 'inherit'] });
-const [{ filename }] = JSON.parse(npm(['pack', '--json', '--pack-destination', project], '.'));
+const packed = execFileSync('npm', ['pack', '--json', '--pack-destination', project], { stdio: ['ignore', 'pipe', 2] });
+const [{ filename }] = JSON.parse(packed);
 writeFileSync(join(project, 'package.json'), '{ "private": true }');
-npm(['install', '--no-audit', '--no-fund', join(project, filename)], project);
+const installed = spawnSync('npm', ['install', '--no-audit', '--no-fund', `./${filename}`], {
+  cwd: project,
+  encoding: 'utf8',
+});
+assert.equal(installed.status, 0, installed.stderr);
 
 let passed = 0;
 const failures = [];
@@ -31,6 +35,8 @@ async function check(name, run) {
     console.error(`FAIL ${name}: ${error.stack}`);
   }
 }
+
+await check('npm warns of no script', () => assert.doesNotMatch(installed.stdout + installed.stderr, /script/i));
 
 const entryPoints = Object.keys(manifest.exports).filter((path) => path !== './package.json');
 for (const path of entryPoints) {

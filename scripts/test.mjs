@@ -1,6 +1,6 @@
 /**
  * `npm test` builds the programs and runs the tests. If a file was edited, types, lint and format are checked beside them.
- * With a `--mode`, which names a suite of test/suites.ts, it builds the whole package and runs only tests. Any failure fails the run.
+ * With a `--mode`, which names a suite of test/suites.ts, it also builds the tools, and runs only tests. Any failure fails the run.
  * Arguments go to vitest. The last line counts the tests.
  */
 import { spawn } from 'node:child_process';
@@ -31,9 +31,7 @@ if (failedSteps.length > 0) console.log(`FAILED: ${failedSteps.join(', ')}`);
 process.stdout.write(`${reporter.countLine()}\n`, () => process.exit(failedSteps.length > 0 ? 1 : 0));
 
 async function buildAndTest() {
-  const isBuilt = await step('build', () =>
-    node(`scripts/build.mjs --if-stale ${isQuick ? 'esm cjs' : '--package tools'}`),
-  );
+  const isBuilt = await step('build', () => node(`scripts/build.mjs --if-stale ${isQuick ? 'code' : 'code tools'}`));
   if (isBuilt) await step('tests', test);
 }
 

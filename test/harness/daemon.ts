@@ -17,7 +17,7 @@ const running = new Set<Daemon>();
 
 /** Builds the code in dist/ if it is outdated. Call it in `beforeAll`. */
 export function build(): void {
-  execFileSync(process.execPath, ['scripts/build.mjs', '--if-stale', 'esm', 'cjs'], {
+  execFileSync(process.execPath, ['scripts/build.mjs', '--if-stale', 'code'], {
     cwd: ROOT,
     stdio: 'inherit',
   });

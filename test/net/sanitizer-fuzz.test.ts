@@ -16,7 +16,7 @@ describe.skipIf(!hasProgram('clang-14'))('each addon (needs clang-14)', () => {
 
   test('passes the fuzzer under the sanitizers', () => {
     const folder = makeFolder();
-    node(['scripts/build.mjs', '--if-stale', 'esm', 'tools']);
+    node(['scripts/build.mjs', '--if-stale', 'code', 'tools']);
     node(['scripts/build-native.mjs', '--sanitized', folder]);
     const runtime = execFileSync('clang-14', ['-print-file-name=libclang_rt.asan-x86_64.so'], { encoding: 'utf8' });
     // Node does not free its own memory at its end. The soak drill looks for leaks.

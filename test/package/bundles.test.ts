@@ -18,6 +18,8 @@ test.each([
     bundle: true,
     minify: true,
     write: false,
+    // It would warn of `import.meta` in the chunks that it then leaves out.
+    logLevel: 'error',
   });
   expect(outputFiles[0].contents.length).toBeLessThan(5000);
   expect(runInNewContext(`${outputFiles[0].text}; result`, { TextEncoder, TextDecoder })).toBe(result);

@@ -1,22 +1,22 @@
 /**
- * `slotcache trace`: puts the lines of the source into a stack trace. scripts/build-lines.mjs writes the tables that it reads.
+ * `slotcache trace`: puts the lines of the source into a stack trace. scripts/build-lines.ts writes the table that it reads.
  */
-import { existsSync, readFileSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
 import { SourceMap, type SourceMapping, type SourceMapPayload } from 'node:module';
 import { brotliDecompressSync } from 'node:zlib';
 import { packagePath, VERSION } from '../../base';
 import { EXIT, Failure } from './failure';
 
 /** The first part is the path up to the folder `dist`. In a log of JSON, its backslashes are doubled. The bounds keep a long word from taking quadratic time. */
-const PLACE = /(?<![^\s("'])[^\s("']*?\bdist[\\/]{1,8}([\w\\/-]{1,100}\.(c?js)):(\d+):(\d+)/g;
+const PLACE = /(?<![^\s("'])[^\s("']*?\bdist[\\/]{1,8}([\w\\/-]{1,100})\.c?js:(\d+):(\d+)/g;
 
 export function withSourceLines(text: string): string {
-  const tables = new Map(['js', 'cjs'].map((extension) => [extension, tableOf(extension)]));
+  const packed = readFileSync(packagePath('dist/lines.br'));
+  const table = JSON.parse(String(brotliDecompressSync(packed))) as Record<string, SourceMapPayload>;
   const maps = new Map<string, SourceMap>();
   let count = 0;
-  const result = text.replace(PLACE, (place, path: string, extension: string, line: string, column: string) => {
+  const result = text.replace(PLACE, (place, path: string, line: string, column: string) => {
     const name = path.replace(/\\+/g, '/');
-    const table = tables.get(extension)!;
     // The application may have a file with the name of an entry point. The name of a chunk has a hash of its code.
     if (!Object.hasOwn(table, name) || !/slotcache|-[A-Z\d]{8}\./.test(place)) return place;
     const map = maps.getOrInsertComputed(name, () => new SourceMap(table[name]));
@@ -31,11 +31,4 @@ export function withSourceLines(text: string): string {
       `the text names no file of slotcache ${VERSION}; use the version that has printed it`,
     );
   return result;
-}
-
-function tableOf(extension: string): Record<string, SourceMapPayload> {
-  const path = packagePath('dist', `lines.${extension}.br`);
-  if (!existsSync(path))
-    throw new Failure(EXIT.refused, "this build has no table of lines; 'npm run build' writes one");
-  return JSON.parse(String(brotliDecompressSync(readFileSync(path)))) as Record<string, SourceMapPayload>;
 }
