@@ -1,9 +1,11 @@
 #!/usr/bin/env node
+import { useCompileCache } from '../src/programs/daemon/compile-cache';
 import { fitThreadCount } from '../src/programs/daemon/thread-count';
 import { refuseOldNode } from '../src/programs/daemon/node-version';
 
 refuseOldNode();
 fitThreadCount(import.meta.url);
+useCompileCache();
 const { configDaemon } = await import('../src/programs/daemon/cache-config');
 const { runDaemon } = await import('../src/programs/daemon/daemon');
 await runDaemon(configDaemon);

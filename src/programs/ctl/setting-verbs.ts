@@ -6,7 +6,8 @@
  */
 import { decodeUtf8, encodeUtf8, realTimers, shownWord, sleep, whyNotShared } from '../../base';
 import type { DaemonRow } from '../../nodes/config';
-import { awaitDaemons, whyNoRoom, type ConfigClient, type SettingChanges } from '../../operations';
+import type { ConfigClient } from '../../operations/control/client';
+import { awaitDaemons, whyNoRoom, type SettingChanges } from '../../operations/control/setting-checks';
 import { printable } from '../../parts/documents';
 import { needsRestart, REPORT_EVERY_MS, riskOf, type FindingKind } from '../../parts/views';
 import { api, CONTROL_WORDS } from '../../platform/api';

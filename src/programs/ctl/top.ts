@@ -5,7 +5,7 @@
 import { decodeUtf8, realTimers, SECOND_MS, shownWord, sleep } from '../../base';
 import type { StatusReply } from '../../nodes/config';
 import { isRefusal } from '../../operations/control/refusal';
-import { readLoad, type ClusterLoad, type SlowRow } from '../../operations/load';
+import type { ClusterLoad, SlowRow } from '../../operations/load';
 import { cellText, printable } from '../../parts/documents';
 import { largestRows, type LoadRow } from '../../parts/sessions';
 import { EXIT, Failure } from './failure';
@@ -67,7 +67,7 @@ export const TOP_VERB: Verb = read(
 /** Returns null if the config servers are too old to know it. */
 async function loadOf({ control }: VerbContext): Promise<ClusterLoad | null> {
   try {
-    return await readLoad(control);
+    return await (await import('../../operations/load')).readLoad(control);
   } catch (error) {
     if (isRefusal(error, 'unknown-command')) return null;
     throw error;

@@ -8,6 +8,7 @@ import { fork } from 'node:child_process';
 import { openSync, rmSync, statSync, utimesSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import type { DataNode } from '../../nodes/server';
+import { useCompileCache } from './compile-cache';
 import { nodeFlags } from './node-flags';
 
 const FLAGS = ['--port', '0', '--save', '', '--maxmemory-policy', 'allkeys-s3fifo', '--loglevel', 'warning'];
@@ -30,6 +31,7 @@ function detach(): void {
 }
 
 async function serve(): Promise<void> {
+  useCompileCache();
   const { realFiles } = await import('../../base');
   try {
     realFiles.lock('.');

@@ -1,0 +1,109 @@
+/** What lets the programs start soon: the compile cache, and that a verb loads no node. */
+import { spawnSync } from 'node:child_process';
+import {
+  chmodSync,
+  chownSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
+import { join } from 'node:path';
+import { brotliDecompressSync } from 'node:zlib';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { VERSION } from '../../../src/base';
+import { Child, READY } from '../../harness/child';
+import { build, ROOT } from '../../harness/daemon';
+import { makeFolder } from '../../harness/folder';
+import { freePort } from '../../harness/ports';
+
+const NAME = `slotcache-code-${process.geteuid?.()}`;
+const SERVER = join(ROOT, 'dist/bin/cache-server.js');
+const PRINTED = { status: 0, stdout: expect.stringContaining(VERSION), stderr: '' };
+
+beforeAll(build);
+
+function start(env: Record<string, string>, args = [SERVER, '--version']) {
+  return spawnSync(process.execPath, args, { env, encoding: 'utf8' });
+}
+
+function filesIn(folder: string): string[] {
+  return readdirSync(folder, { recursive: true, withFileTypes: true })
+    .filter((entry) => entry.isFile())
+    .map(({ parentPath, name }) => join(parentPath, name));
+}
+
+describe.skipIf(process.platform === 'win32')('the compile cache', () => {
+  test('a server that is killed leaves its code in a private folder, and the next start takes all of it', async () => {
+    const TMPDIR = makeFolder();
+    const words = ['env', `TMPDIR=${TMPDIR}`, process.execPath, SERVER, '--port', String(freePort())];
+    const server = new Child(words, { cwd: makeFolder() });
+    await server.says(READY);
+    await server.kill('SIGKILL');
+    expect(statSync(join(TMPDIR, NAME)).mode & 0o777).toBe(0o700);
+    const { stderr } = start({ TMPDIR, NODE_DEBUG_NATIVE: 'COMPILE_CACHE' });
+    const verdicts = stderr.match(/(?<=V8 code cache for ESM .* was )[a-z ]+/g)!;
+    expect(verdicts.length).toBeGreaterThan(10);
+    expect(new Set(verdicts)).toEqual(new Set(['accepted']));
+  });
+
+  test('damaged files change nothing', () => {
+    const TMPDIR = makeFolder();
+    start({ TMPDIR });
+    const files = filesIn(TMPDIR);
+    expect(files).not.toEqual([]);
+    files.forEach((file, i) => writeFileSync(file, i % 2 === 0 ? '' : readFileSync(file).fill(7, 100)));
+    expect(start({ TMPDIR })).toMatchObject(PRINTED);
+  });
+
+  const UNFIT: Record<string, (parent: string, own: string) => void> = {
+    'a file in its place': (_, own) => writeFileSync(own, ''),
+    'a folder that others can write': (_, own) => (mkdirSync(own), chmodSync(own, 0o777)),
+    'a link in its place': (parent, own) => (mkdirSync(join(parent, 'other'), 0o700), symlinkSync('other', own)),
+    'a parent in which others can replace it': (parent) => chmodSync(parent, 0o777),
+    ...(process.geteuid?.() === 0 && {
+      'a folder of another user': (_, own) => (mkdirSync(own, 0o700), chownSync(own, 1234, 1234)),
+      'a parent of another user': (parent) => chownSync(parent, 1234, 1234),
+    }),
+  };
+
+  test.each(Object.keys(UNFIT))('with %s, a program runs without it', (name) => {
+    const TMPDIR = makeFolder();
+    UNFIT[name](TMPDIR, join(TMPDIR, NAME));
+    const before = filesIn(TMPDIR);
+    expect(start({ TMPDIR })).toMatchObject(PRINTED);
+    expect(filesIn(TMPDIR)).toEqual(before);
+  });
+
+  test('a missing temporary folder is not made', () => {
+    const parent = makeFolder();
+    expect(start({ TMPDIR: join(parent, 'missing') })).toMatchObject(PRINTED);
+    expect(readdirSync(parent)).toEqual([]);
+  });
+
+  test.each(['CACHE_DIRECTORY', 'NODE_COMPILE_CACHE'])('%s chooses another place', (variable) => {
+    const [TMPDIR, other] = [makeFolder(), makeFolder()];
+    expect(start({ TMPDIR, [variable]: other })).toMatchObject(PRINTED);
+    expect(readdirSync(TMPDIR)).toEqual([]);
+    expect(filesIn(other)).not.toEqual([]);
+  });
+
+  test('NODE_DISABLE_COMPILE_CACHE turns it off', () => {
+    const TMPDIR = makeFolder();
+    expect(start({ TMPDIR, NODE_DISABLE_COMPILE_CACHE: '1' })).toMatchObject(PRINTED);
+    expect(readdirSync(TMPDIR)).toEqual([]);
+  });
+});
+
+test('`slotcache status` loads neither a node nor the storage engine', () => {
+  const hook = `import { registerHooks } from 'node:module';
+    registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });`;
+  const program = [join(ROOT, 'dist/bin/slotcache.js'), 'status', '--help'];
+  const { stdout } = start({}, ['--import', `data:text/javascript,${hook}`, ...program]);
+  const lines = JSON.parse(String(brotliDecompressSync(readFileSync(join(ROOT, 'dist/lines.br')))));
+  const sources: string[] = stdout.match(/(?<=^file:.*\/dist\/).*(?=\.js$)/gm)!.flatMap((name) => lines[name].sources);
+  expect(sources).toContain('src/programs/ctl/status/verbs.ts');
+  expect(sources.filter((path) => /^src\/(nodes|storage)\//.test(path))).toEqual([]);
+});
