@@ -117,7 +117,7 @@ const fastModules: Plugin = {
 };
 
 export default defineConfig(({ mode }) => {
-  const { has, isFull = false, isSerial = false } = suiteOf(mode);
+  const { has, isFull = false, isSerial = false, isOnlyLoaded = false } = suiteOf(mode);
   const isLong = isFull || isSerial;
   if (isFull) process.env.SLOTCACHE_ROUNDS ??= 'full';
   // The limit only ends a test that hangs. Listing the public names alone takes over a minute on a busy machine.
@@ -141,13 +141,15 @@ export default defineConfig(({ mode }) => {
         'test/property-seed.ts',
         'test/transport-choice.ts',
       ],
+      // No title matches this, so neither a test nor a hook runs.
+      ...(isOnlyLoaded && { testNamePattern: /(?!)/ }),
       testTimeout: timeoutMs,
       hookTimeout: timeoutMs,
       // The default of one second would assert a duration, which a loaded machine does not keep.
       expect: { poll: { timeout: 20_000 } },
       // Many tests wait for timers or processes, so two workers would leave two cores idle for a quarter of the time.
       maxWorkers: 3,
-      execArgv: isLong ? [] : QUICK_FLAGS,
+      execArgv: isLong && !isOnlyLoaded ? [] : QUICK_FLAGS,
       sequence: { sequencer: LongestFirst },
       fsModuleCache: true,
       projects: PROJECTS.map((project) => ({
@@ -156,7 +158,7 @@ export default defineConfig(({ mode }) => {
         test: {
           ...project,
           ...(isSerial && { maxWorkers: 1 }),
-          include: files.filter((file) => projectOf(file) === project.name),
+          include: files.filter((file) => (isOnlyLoaded ? 'shared' : projectOf(file)) === project.name),
         },
       })),
     },

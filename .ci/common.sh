@@ -10,34 +10,50 @@ done
 tools=$(mktemp -d)
 # Some daemons run as another user.
 chmod 755 "$tools"
-touch "$tools/steps" "$tools/files"
+touch "$tools"/{steps,files,failures}
 export SLOTCACHE_SKIPS=listed SLOTCACHE_TIMES=$tools/files
+
+# How much of the output of a failed step the summary repeats. The tests end theirs with the list of their failures.
+REPEATED_LINES=30
 
 summarize() {
   local status=$? running
   mapfile -t running < <(jobs -p)
   # apt must not be interrupted, and nothing may write into the folder while it is removed.
   ((${#running[@]} == 0)) || wait "${running[@]}" || true
-  printf '\nThe ten slowest files:\n%s\n' "$(sort -rn "$tools/files" | sed -n 1,10p)"
+  [[ ! -s $tools/files ]] || printf '\nThe ten slowest files:\n%s\n' "$(sort -rn "$tools/files" | sed -n 1,10p)"
+  [[ ! -s $tools/failures ]] || status=1
+  cat "$tools/failures"
   printf '\nThe steps:\n%s\n' "$(cat "$tools/steps")"
   rm -rf "$tools"
   echo "$( ((status == 0)) && echo Passed || echo FAILED) after $((SECONDS / 60)) min $((SECONDS % 60)) s"
+  exit $status
 }
 trap summarize EXIT
+trap 'exit 130' INT
 
 # step TITLE COMMAND …
+# A step that fails does not end the run.
 step() {
-  local title=$1 start=$SECONDS status=0
+  local title=$1 start=$SECONDS status=0 output
   shift
   printf '\n=== %s\n' "$title"
-  "$@" || status=$?
+  output=$(mktemp -p "$tools")
+  # With a pipe, a process that a failed test has left behind would keep the step from ending.
+  "$@" &>"$output" &
+  tail -n +1 -f -s 0.2 --pid=$! "$output"
+  wait $! || status=$?
   printf '%7d s  %s%s\n' $((SECONDS - start)) "$title" "$( ((status == 0)) || echo ': FAILED')" >>"$tools/steps"
-  return $status
+  ((status == 0)) || printf '\n=== FAILED: %s\n%s\n' "$title" "$(tail -n $REPEATED_LINES "$output")" >>"$tools/failures"
 }
 
 # Runs a suite of test/suites.ts.
+run_suite() {
+  node scripts/test.mjs --mode "$1"
+}
+
 suite() {
-  step "suite $1" node scripts/test.mjs --mode "$1"
+  step "suite $1" run_suite "$1"
 }
 
 debian() {
@@ -69,15 +85,11 @@ install_basics() {
 # A running cluster of the last release is upgraded.
 export SLOTCACHE_LAST_RELEASE=$tools/release
 install_last_release() {
-  install_release .ci/last-release "$SLOTCACHE_LAST_RELEASE"
-}
-
-# install_release FILE_WITH_A_HASH FOLDER
-install_release() {
   local release
-  release=$(cat "$1")
+  release=$(cat .ci/last-release)
   git cat-file -e "$release" 2>/dev/null || git fetch -q origin "$release"
-  mkdir "$2"
-  git archive "$release" | tar -x -C "$2"
-  (cd "$2" && npm ci --silent && npm run --silent build -- esm)
+  mkdir "$SLOTCACHE_LAST_RELEASE"
+  git archive "$release" | tar -x -C "$SLOTCACHE_LAST_RELEASE"
+  # In every release, `npm start` first builds the programs and nothing else.
+  (cd "$SLOTCACHE_LAST_RELEASE" && npm ci --silent && npm start --silent -- --version)
 }

@@ -7,6 +7,7 @@ import { delimiter, join } from 'node:path';
 const PROGRESS_INTERVAL_MS = 15_000;
 const SLOWEST_FILES = 10;
 const NAMED_FILES_MAX = 4;
+const NOT_CHOSEN = 'not chosen by their title';
 const NO_DATA = 'no data of other projects in SLOTCACHE_TEST_DATA';
 
 /** With SLOTCACHE_SKIPS=listed, as in CI, a skip in any other file fails the run. */
@@ -89,7 +90,7 @@ export class SummaryReporter {
   }
 
   noteSkips(module) {
-    let reasonOfFile = this.vitest.config.testNamePattern ? 'not chosen by -t' : null;
+    let reasonOfFile = this.vitest.config.testNamePattern ? NOT_CHOSEN : null;
     for (const test of module.children.allTests('skipped')) {
       reasonOfFile ??= skipReason(readFileSync(module.moduleId, 'utf8'));
       const reason = test.result().note ?? (hasFailedHook(test.parent) ? 'a hook failed' : reasonOfFile);
@@ -102,7 +103,8 @@ export class SummaryReporter {
   /** A test may wait for the run with all rounds, and the data of other projects are not in the repository. */
   unlistedSkips() {
     const isFull = process.env.SLOTCACHE_ROUNDS === 'full';
-    const isExcused = (reason) => reason === NO_DATA || (!isFull && /rounds\(|IS_FULL_RUN/.test(reason));
+    const isExcused = (reason) =>
+      [NO_DATA, NOT_CHOSEN].includes(reason) || (!isFull && /rounds\(|IS_FULL_RUN/.test(reason));
     const files = [...this.skips].flatMap(([reason, skipped]) => (isExcused(reason) ? [] : skipped));
     return [...new Set(files)].filter((file) => !(file in ALLOWED_SKIPS));
   }

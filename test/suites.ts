@@ -1,7 +1,7 @@
 /**
  * Which test files run when. `node scripts/test.mjs --mode <name>` runs a suite, and `npm test` the suite `quick`.
  *
- * .ci/run is the gate for every change, and must stay under 30 minutes on two cores. So a slow test belongs to a suite of
+ * .ci/run is the gate for every change, and must stay under 20 minutes on two cores. So a slow test belongs to a suite of
  * .ci/release, whose parts may take 35 minutes each. test/package/tidy/suites.test.ts finds a file that no suite has.
  */
 import { readdirSync } from 'node:fs';
@@ -15,6 +15,8 @@ export interface Suite {
   readonly isFull?: boolean;
   /** Whether the files run one at a time. */
   readonly isSerial?: boolean;
+  /** Whether the files are only loaded, so that they declare their tests. */
+  readonly isOnlyLoaded?: boolean;
 }
 
 const matching =
@@ -57,7 +59,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'nodes/server/persistence': 'append-only failures load-room redis',
   'nodes/server/scripts': 'managed',
   operations: 'clients dumps',
-  'package/built': 'kill platform',
+  'package/built': 'kill platform start',
   'package/examples': 'examples',
   'parts/replication': 'matrix redis-cli',
   'platform/admin': 'keys',
@@ -65,7 +67,9 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'platform/console': 'actions',
   programs: 'cache-proxy cachectl console front redis-tools',
   raft: 'disk-log node-chaos',
-  'sim/real-nodes/moves': 'simulation',
+  sim: 'simulation',
+  'sim/real-nodes/moves': 'mutants simulation',
+  'sim/real-nodes/system': 'mutants system',
   storage: 'chain database eviction hash hash-expiries key-index ordered-tree strings',
   'storage/compression': 'auto policy',
   'storage/jobs': 'threads',
@@ -86,12 +90,11 @@ const isLeftToRounds = matching(
   /^nodes\/proxy\/(neighbours|tagged-fuzz|gateway\/tenant-cluster)$/,
   /^storage\/(jobs\/threads|rdb\/(feed|loader-fuzz)|snapshot\/frozen-stream)$/,
 );
-const simulatesRealNodes = matching(/^sim\/real-nodes\//);
 const usesSockets = matching(/^(net|compatibility\/(clients|transcripts))\//);
-/** All rounds of the moves take two minutes, so the gate plays few of them, like those of any other medium file. */
-const isSimulation = matching(/^sim\/(?!real-nodes\/moves\/simulation$)/);
-/** The search for each deliberate bug takes several seeds, and the aimed faults of the whole system take minutes. */
-const isLeftToSearch = matching(/^sim\/real-nodes\/(.*\/mutants|system\/system)$/);
+/** The gate plays all rounds of the simulations, except those of the medium files, which would take minutes. */
+const isSimulation = (name: string): boolean => name.startsWith('sim/') && !isMedium(name);
+/** The medium simulations with a thousand seeds, with a search for each deliberate bug, or with aimed faults. */
+const isLeftToSearch = matching(/^sim\/(simulation|real-nodes\/(moves\/mutants|system\/(mutants|system)))$/);
 const isCrashTest = matching(/^platform\/daemons\/(crash-matrix|backup-s3|managed-tls)$/);
 
 /** A suite of the slow files that match. */
@@ -99,15 +102,20 @@ function slow(...patterns: RegExp[]): Suite {
   return { has: (name) => isSlow(name) && matching(...patterns)(name) && !isCrashTest(name), isFull: true };
 }
 
-export const SUITES: Readonly<Record<string, Suite>> = {
-  // The gate runs these.
-  quick: { has: (name) => !isSlow(name) && !isMedium(name) && !simulatesRealNodes(name) },
+const OF_GATE: Readonly<Record<string, Suite>> = {
+  quick: { has: (name) => !isSlow(name) && !isMedium(name) && !isSimulation(name) },
   medium: { has: (name) => !isSlow(name) && !isLeftToRounds(name) && (isMedium(name) || usesSockets(name)) },
-  simulations: { has: (name) => isSimulation(name) && !isSlow(name) && !isLeftToSearch(name), isFull: true },
+  simulations: { has: (name) => isSimulation(name) && !isSlow(name), isFull: true },
   clusters: { has: matching(/^drill\/(each|availability\/upgrade)-drill$/), isSerial: true },
+};
+
+export const SUITES: Readonly<Record<string, Suite>> = {
+  ...OF_GATE,
+  // The gate also loads all other files. That finds a name or a fixture that is gone, and a table that lacks a row.
+  loading: { has: (name) => !Object.values(OF_GATE).some(({ has }) => has(name)), isFull: true, isOnlyLoaded: true },
 
   // Each of these is in the part of .ci/release that has its name.
-  rounds: { has: (name) => !isSlow(name) && !isSimulation(name), isFull: true },
+  rounds: { has: (name) => !isSlow(name) && !isSimulation(name) && !isLeftToSearch(name), isFull: true },
   search: { has: isLeftToSearch, isFull: true },
   daemons: slow(/^(cluster|net|programs|storage|testing|nodes\/(server|widest))\//, /^nodes\/proxy\/cut-off/),
   drills: slow(/^drill\/(each-drill|availability\/|cluster-clients\/|linearizable\/)/),

@@ -1,6 +1,6 @@
 /**
- * A thousand seeds of at least 5,000 events each must not break any promise, and the same seed must always have the
- * same hash. A failing seed is printed with the command that repeats it. `npm run sim -- --minutes N` runs for
+ * A hundred seeds of at least 5,000 events each, and a thousand in a full run, must not break any promise. The same seed
+ * must always have the same hash. A failing seed is printed with the command that repeats it. `npm run sim -- --minutes N` runs for
  * longer.
  *
  * Such a run proves something only if it would have detected bugs, and if difficult situations occurred. Therefore a
@@ -13,12 +13,12 @@ import { IS_FULL_RUN, rounds } from '../rounds';
 import { CANARY, simulateMutant } from './mutants';
 
 const PLAN: Readonly<Record<Stage, { readonly seeds: number; readonly events: number }>> = {
-  raft: { seeds: rounds(6, 700), events: 5000 },
-  cluster: { seeds: rounds(3, 300), events: 8000 },
+  raft: { seeds: rounds(70, 700), events: 5000 },
+  cluster: { seeds: rounds(30, 300), events: 8000 },
 };
 /** One of this many seeds runs twice. */
-const SEEDS_PER_REPETITION = rounds(3, 50);
-const CANARIES = rounds(1, 5);
+const SEEDS_PER_REPETITION = rounds(30, 50);
+const CANARIES = 5;
 
 describe.each(Object.entries(PLAN))('%s', (name, { seeds, events }) => {
   const stage = name as Stage;

@@ -12,10 +12,11 @@ import { textOf } from '../installed/pages';
 
 const [gate, release] = [textOf('.ci/run'), textOf('.ci/release')];
 const parts = /^PARTS=\((.*)\)$/m.exec(release)![1].split(' ');
-const suitesIn = (script: string): string[] => script.match(/(?<=^[^#\n]*\bsuite )\w+$/gm) ?? [];
+const suitesIn = (script: string): string[] => script.match(/(?<=^[^#\n]*\b(?:run_)?suite )\w+$/gm) ?? [];
 const functionOf = (part: string): string => new RegExp(`^part_${part}\\(\\) {$.*?^}$`, 'ms').exec(release)![0];
 const ofRelease = parts.flatMap((part) => suitesIn(functionOf(part)));
 const ofGate = ['quick', ...suitesIn(gate)];
+const playing = [...ofGate, ...ofRelease].filter((suite) => !SUITES[suite].isOnlyLoaded);
 
 const missedBy = (suites: readonly string[], names: readonly string[]): string[] =>
   names.filter((name) => !suites.some((suite) => SUITES[suite].has(name)));
@@ -23,16 +24,22 @@ const missedBy = (suites: readonly string[], names: readonly string[]): string[]
 test('each test file is run by .ci/run or by .ci/release', () => {
   expect(gate).toContain('npm ci && npm test');
   const remedy = 'add its folder to the `slow(…)` of test/suites.ts whose part installs what it needs';
-  expect(missedBy([...ofGate, ...ofRelease], testNames()), remedy).toEqual([]);
+  expect(missedBy(playing, testNames()), remedy).toEqual([]);
 });
 
 test('a slow test in a new place is noticed', () => {
-  expect(missedBy([...ofGate, ...ofRelease], ['raft/new', 'raft/new-drill'])).toEqual(['raft/new-drill']);
+  expect(missedBy(playing, ['raft/new', 'raft/new-drill'])).toEqual(['raft/new-drill']);
 });
 
 test('each test file is also played with all its rounds', () => {
-  const full = [...ofGate, ...ofRelease].filter((suite) => SUITES[suite].isFull);
+  const full = playing.filter((suite) => SUITES[suite].isFull);
   expect(missedBy(full, testNames())).toEqual([]);
+});
+
+test('the gate plays or loads each file once, and those with sockets once with each transport', () => {
+  const countOf = (name: string): number => ofGate.filter((suite) => SUITES[suite].has(name)).length;
+  const others = testNames().filter((name) => countOf(name) !== 1);
+  expect(others.filter((name) => !SUITES.quick.has(name) || !SUITES.medium.has(name) || countOf(name) > 2)).toEqual([]);
 });
 
 test('each suite is run, and names only files that exist', () => {
