@@ -141,8 +141,8 @@ export default defineConfig(({ mode }) => {
         'test/property-seed.ts',
         'test/transport-choice.ts',
       ],
-      // No title matches this, so neither a test nor a hook runs.
-      ...(isOnlyLoaded && { testNamePattern: /(?!)/ }),
+      // No title matches this, so neither a test nor a hook runs. Some files have tests only for the peers that are installed.
+      ...(isOnlyLoaded && { testNamePattern: /(?!)/, passWithNoTests: true }),
       testTimeout: timeoutMs,
       hookTimeout: timeoutMs,
       // The default of one second would assert a duration, which a loaded machine does not keep.

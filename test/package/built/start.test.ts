@@ -8,6 +8,7 @@ import {
   readFileSync,
   statSync,
   symlinkSync,
+  utimesSync,
   writeFileSync,
 } from 'node:fs';
 import { join } from 'node:path';
@@ -56,6 +57,20 @@ describe.skipIf(process.platform === 'win32')('the compile cache', () => {
     expect(files).not.toEqual([]);
     files.forEach((file, i) => writeFileSync(file, i % 2 === 0 ? '' : readFileSync(file).fill(7, 100)));
     expect(start({ TMPDIR })).toMatchObject(PRINTED);
+  });
+
+  test('a new installation removes all but the seven newest of the others', () => {
+    const TMPDIR = makeFolder();
+    const others = Array.from({ length: 10 }, (_, i) => `other-${i}`);
+    for (const [i, name] of others.entries()) {
+      mkdirSync(join(TMPDIR, NAME, name, 'code'), { recursive: true, mode: 0o700 });
+      utimesSync(join(TMPDIR, NAME, name), i, i);
+    }
+    start({ TMPDIR });
+    expect(readdirSync(join(TMPDIR, NAME)).sort()).toEqual([
+      ...others.slice(3),
+      expect.stringContaining(process.version),
+    ]);
   });
 
   const UNFIT: Record<string, (parent: string, own: string) => void> = {
