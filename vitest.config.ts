@@ -4,13 +4,15 @@
  * Without a mode, a file or folder that is named runs with few rounds, unless it is slow by nature. `--mode all` runs any
  * file with all rounds. Files run side by side, the longest first.
  */
-import { readdirSync } from 'node:fs';
+import { mkdirSync, readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { defineConfig, type Plugin } from 'vitest/config';
 import { BaseSequencer, parseCLI, type TestSpecification } from 'vitest/node';
 import { isSlow, SUITES, testNames, type Suite } from './test/suites.ts';
 
 const ROOT = import.meta.dirname;
+const CACHE_FOLDER = join(ROOT, 'node_modules/.cache');
+mkdirSync(CACHE_FOLDER, { recursive: true });
 
 /**
  * These run whole clusters, whose daemons need half a core even while they wait. With three such files on two cores,
@@ -143,6 +145,8 @@ export default defineConfig(({ mode }) => {
       ],
       // No title matches this, so neither a test nor a hook runs. Some files have tests only for the peers that are installed.
       ...(isOnlyLoaded && { testNamePattern: /(?!)/, passWithNoTests: true }),
+      // The programs keep their compiled code here, and not in the home of whoever runs the tests.
+      env: { CACHE_DIRECTORY: CACHE_FOLDER },
       testTimeout: timeoutMs,
       hookTimeout: timeoutMs,
       // The default of one second would assert a duration, which a loaded machine does not keep.

@@ -12,6 +12,8 @@ tools=$(mktemp -d)
 chmod 755 "$tools"
 touch "$tools"/{steps,files,failures}
 export SLOTCACHE_SKIPS=listed SLOTCACHE_TIMES=$tools/files
+# The programs keep their compiled code here.
+export CACHE_DIRECTORY=$tools
 
 # How much of the output of a failed step the summary repeats. The tests end theirs with the list of their failures.
 REPEATED_LINES=30

@@ -6,12 +6,12 @@ import {
   mkdirSync,
   readdirSync,
   readFileSync,
+  rmdirSync,
   statSync,
-  symlinkSync,
   utimesSync,
   writeFileSync,
 } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { beforeAll, describe, expect, test } from 'vitest';
 import { VERSION } from '../../../src/base';
@@ -20,7 +20,7 @@ import { build, ROOT } from '../../harness/daemon';
 import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
 
-const NAME = `slotcache-code-${process.geteuid?.()}`;
+const NAME = '.cache/slotcache-code';
 const SERVER = join(ROOT, 'dist/bin/cache-server.js');
 const PRINTED = { status: 0, stdout: expect.stringContaining(VERSION), stderr: '' };
 
@@ -38,77 +38,78 @@ function filesIn(folder: string): string[] {
 
 describe.skipIf(process.platform === 'win32')('the compile cache', () => {
   test('a server that is killed leaves its code in a private folder, and the next start takes all of it', async () => {
-    const TMPDIR = makeFolder();
-    const words = ['env', `TMPDIR=${TMPDIR}`, process.execPath, SERVER, '--port', String(freePort())];
+    const HOME = makeFolder();
+    const words = ['env', '-i', `HOME=${HOME}`, process.execPath, SERVER, '--port', String(freePort())];
     const server = new Child(words, { cwd: makeFolder() });
     await server.says(READY);
     await server.kill('SIGKILL');
-    expect(statSync(join(TMPDIR, NAME)).mode & 0o777).toBe(0o700);
-    const { stderr } = start({ TMPDIR, NODE_DEBUG_NATIVE: 'COMPILE_CACHE' });
+    expect(statSync(join(HOME, NAME)).mode & 0o777).toBe(0o700);
+    const { stderr } = start({ HOME, NODE_DEBUG_NATIVE: 'COMPILE_CACHE' });
     const verdicts = stderr.match(/(?<=V8 code cache for ESM .* was )[a-z ]+/g)!;
     expect(verdicts.length).toBeGreaterThan(10);
     expect(new Set(verdicts)).toEqual(new Set(['accepted']));
   });
 
   test('damaged files change nothing', () => {
-    const TMPDIR = makeFolder();
-    start({ TMPDIR });
-    const files = filesIn(TMPDIR);
+    const HOME = makeFolder();
+    start({ HOME });
+    const files = filesIn(HOME);
     expect(files).not.toEqual([]);
     files.forEach((file, i) => writeFileSync(file, i % 2 === 0 ? '' : readFileSync(file).fill(7, 100)));
-    expect(start({ TMPDIR })).toMatchObject(PRINTED);
+    expect(start({ HOME })).toMatchObject(PRINTED);
   });
 
   test('a new installation removes all but the seven newest of the others', () => {
-    const TMPDIR = makeFolder();
+    const HOME = makeFolder();
     const others = Array.from({ length: 10 }, (_, i) => `other-${i}`);
     for (const [i, name] of others.entries()) {
-      mkdirSync(join(TMPDIR, NAME, name, 'code'), { recursive: true, mode: 0o700 });
-      utimesSync(join(TMPDIR, NAME, name), i, i);
+      mkdirSync(join(HOME, NAME, name, 'code'), { recursive: true, mode: 0o700 });
+      utimesSync(join(HOME, NAME, name), i, i);
     }
-    start({ TMPDIR });
-    expect(readdirSync(join(TMPDIR, NAME)).sort()).toEqual([
+    start({ HOME });
+    expect(readdirSync(join(HOME, NAME)).sort()).toEqual([
       ...others.slice(3),
       expect.stringContaining(process.version),
     ]);
   });
 
-  const UNFIT: Record<string, (parent: string, own: string) => void> = {
-    'a file in its place': (_, own) => writeFileSync(own, ''),
-    'a folder that others can write': (_, own) => (mkdirSync(own), chmodSync(own, 0o777)),
-    'a link in its place': (parent, own) => (mkdirSync(join(parent, 'other'), 0o700), symlinkSync('other', own)),
-    'a parent in which others can replace it': (parent) => chmodSync(parent, 0o777),
+  const UNFIT: Record<string, (home: string, own: string) => void> = {
+    'a file in its place': (_, own) => (rmdirSync(own), writeFileSync(own, '')),
+    'a folder that others can write': (_, own) => chmodSync(own, 0o777),
+    'a parent that a group can write': (_, own) => chmodSync(dirname(own), 0o770),
+    'a home that all users share': (home) => chmodSync(home, 0o1777),
     ...(process.geteuid?.() === 0 && {
-      'a folder of another user': (_, own) => (mkdirSync(own, 0o700), chownSync(own, 1234, 1234)),
-      'a parent of another user': (parent) => chownSync(parent, 1234, 1234),
+      'a folder of another user': (_, own) => chownSync(own, 1234, 1234),
+      'the home of another user, as after sudo': (home) => chownSync(home, 1234, 1234),
     }),
   };
 
   test.each(Object.keys(UNFIT))('with %s, a program runs without it', (name) => {
-    const TMPDIR = makeFolder();
-    UNFIT[name](TMPDIR, join(TMPDIR, NAME));
-    const before = filesIn(TMPDIR);
-    expect(start({ TMPDIR })).toMatchObject(PRINTED);
-    expect(filesIn(TMPDIR)).toEqual(before);
+    const HOME = makeFolder();
+    mkdirSync(join(HOME, NAME), { recursive: true, mode: 0o700 });
+    UNFIT[name](HOME, join(HOME, NAME));
+    const before = filesIn(HOME);
+    expect(start({ HOME })).toMatchObject(PRINTED);
+    expect(filesIn(HOME)).toEqual(before);
   });
 
-  test('a missing temporary folder is not made', () => {
+  test('a missing home is not made', () => {
     const parent = makeFolder();
-    expect(start({ TMPDIR: join(parent, 'missing') })).toMatchObject(PRINTED);
+    expect(start({ HOME: join(parent, 'missing') })).toMatchObject(PRINTED);
     expect(readdirSync(parent)).toEqual([]);
   });
 
-  test.each(['CACHE_DIRECTORY', 'NODE_COMPILE_CACHE'])('%s chooses another place', (variable) => {
-    const [TMPDIR, other] = [makeFolder(), makeFolder()];
-    expect(start({ TMPDIR, [variable]: other })).toMatchObject(PRINTED);
-    expect(readdirSync(TMPDIR)).toEqual([]);
+  test.each(['CACHE_DIRECTORY', 'XDG_CACHE_HOME', 'NODE_COMPILE_CACHE'])('%s chooses another place', (variable) => {
+    const [HOME, other] = [makeFolder(), makeFolder()];
+    expect(start({ HOME, [variable]: other })).toMatchObject(PRINTED);
+    expect(readdirSync(HOME)).toEqual([]);
     expect(filesIn(other)).not.toEqual([]);
   });
 
   test('NODE_DISABLE_COMPILE_CACHE turns it off', () => {
-    const TMPDIR = makeFolder();
-    expect(start({ TMPDIR, NODE_DISABLE_COMPILE_CACHE: '1' })).toMatchObject(PRINTED);
-    expect(readdirSync(TMPDIR)).toEqual([]);
+    const HOME = makeFolder();
+    expect(start({ HOME, NODE_DISABLE_COMPILE_CACHE: '1' })).toMatchObject(PRINTED);
+    expect(readdirSync(HOME)).toEqual([]);
   });
 });
 
@@ -116,7 +117,11 @@ test('`slotcache status` loads neither a node nor the storage engine', () => {
   const hook = `import { registerHooks } from 'node:module';
     registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) });`;
   const program = [join(ROOT, 'dist/bin/slotcache.js'), 'status', '--help'];
-  const { stdout } = start({}, ['--import', `data:text/javascript,${hook}`, ...program]);
+  const { stdout } = start({ NODE_DISABLE_COMPILE_CACHE: '1' }, [
+    '--import',
+    `data:text/javascript,${hook}`,
+    ...program,
+  ]);
   const lines = JSON.parse(String(brotliDecompressSync(readFileSync(join(ROOT, 'dist/lines.br')))));
   const sources: string[] = stdout.match(/(?<=^file:.*\/dist\/).*(?=\.js$)/gm)!.flatMap((name) => lines[name].sources);
   expect(sources).toContain('src/programs/ctl/status/verbs.ts');
