@@ -5,12 +5,14 @@ import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import { openCache, type SharedCacheOptions } from 'slotcache/cache';
 import { startCluster, startServer } from 'slotcache/testing';
+import { realClock } from '../../src/base';
 import { LEASE_MS } from '../../src/cache/registry';
 import { hasProgram } from '../harness/daemon';
 import { freePort } from '../harness/ports';
 import { RedisProcess } from '../harness/redis';
 import { sleep, until } from '../harness/until';
 import { rounds } from '../rounds';
+import { loadsOf, watchLeases } from './loads';
 
 let names = 0;
 
@@ -46,6 +48,8 @@ for (const [title, start] of Object.entries(SERVERS))
       url = `redis://127.0.0.1:${server.port}`;
     });
     afterAll(() => server.stop());
+    /** Lets values expire. Only a real Redis needs real time for that, and it does no harm if more passes. */
+    const pass = (durationMs: number) => ('advance' in server ? server.advance(durationMs) : sleep(durationMs));
 
     test('the methods work on the keys of their own name', async () => {
       const [[a, b], [other]] = [await two(url), await two(url)];
@@ -75,7 +79,7 @@ for (const [title, start] of Object.entries(SERVERS))
       expect((await b.stats()).nearHits).toBeGreaterThan(0);
       await a.set('k', 1, { ttlMs: 50 });
       await a.get('k');
-      await sleep(60);
+      await pass(60);
       expect(await a.get('k')).toBeUndefined();
     });
 
@@ -84,8 +88,18 @@ for (const [title, start] of Object.entries(SERVERS))
       await expect(caches[0].fetch('k', () => Promise.reject(new Error('no')))).rejects.toThrow('no');
       expect(await caches[0].fetch('k', () => undefined)).toBeUndefined();
       let loads = 0;
-      const fetchAfter = (i: number) => sleep(10 * i).then(() => caches[i % 2].fetch('k', () => sleep(300, [++loads])));
-      const values = await Promise.all(Array.from({ length: 40 }, (_, i) => fetchAfter(i)));
+      const leases = watchLeases();
+      const ending = Promise.withResolvers<void>();
+      const load = () => ending.promise.then(() => [++loads]);
+      const fetchTen = () => Promise.all(Array.from({ length: 10 }, (_, i) => caches[i % 2].fetch('k', load)));
+      const first = fetchTen();
+      await until('a process waits', () => leases.waiters() === 1);
+      // Fetches that come too late to join those of their process ask for the lease themselves.
+      for (const cache of caches) loadsOf(cache).forget('k');
+      const late = fetchTen();
+      await until('both processes wait', () => leases.askers() === 2);
+      ending.resolve();
+      const values = [...(await Promise.all([first, late, fetchTen()])), await fetchTen()].flat();
       expect([loads, new Set(values).size, new Set(values.flat())]).toEqual([1, 40, new Set([1])]);
     });
 
@@ -93,15 +107,18 @@ for (const [title, start] of Object.entries(SERVERS))
       const name = `c${names++}`;
       const caches = await Promise.all([0, 1, 2, 3].map(() => open({ name, url })));
       const seen = { loads: 0, running: 0, together: 0 };
-      const load = async () => {
+      const leases = watchLeases();
+      const load = async (mayEnd: () => boolean) => {
         seen.loads++;
         seen.together = Math.max(seen.together, ++seen.running);
-        await sleep(400);
+        await until(mayEnd);
         seen.running--;
       };
-      await Promise.all(caches.map((cache) => cache.fetch('absent', load)));
+      await Promise.all(caches.map((cache) => cache.fetch('absent', () => load(() => leases.waiters() >= 3))));
       expect(seen.loads).toBe(1);
-      const failing = (i: number) => load().then(() => Promise.reject(new Error(`own ${i}`)));
+      // The first of these loads fails when three more wait, and their loads fail when all have begun.
+      const mayFail = () => (seen.loads === 2 ? leases.waiters() >= 6 : seen.loads >= 5);
+      const failing = (i: number) => load(mayFail).then(() => Promise.reject(new Error(`own ${i}`)));
       const errors = await Promise.all(caches.map((cache, i) => cache.fetch('k', () => failing(i)).catch(String)));
       expect([errors, seen.together]).toEqual([[0, 1, 2, 3].map((i) => `Error: own ${i}`), 3]);
       expect(await listed(caches[0].keys())).toEqual([]);
@@ -113,15 +130,19 @@ for (const [title, start] of Object.entries(SERVERS))
       const load = () => new Promise<string | undefined>((end) => ends.push(end));
       const fetchBoth = () => Promise.all([a, b].map((cache) => cache.fetch('k', load, 60_000)));
       await a.set('k', 'old');
-      await sleep(40);
+      await pass(40);
       expect([await b.get('k'), await b.has('k')]).toEqual([undefined, false]);
-      for (let i = 0; i < 30; i++) expect(await sleep(10).then(fetchBoth)).toEqual(['old', 'old']);
+      const leases = watchLeases();
+      await until('the other process has tried again', async () => {
+        expect(await fetchBoth()).toEqual(['old', 'old']);
+        return ends.length > 1 || (ends.length === 1 && leases.attempts() >= 3);
+      });
       expect(ends).toHaveLength(1);
       ends.pop()!('new');
       await expect.poll(() => b.get('k')).toBe('new');
       for (const end of [async () => ends.pop()!(undefined), () => b.delete('k').then(() => ends.pop()!('voided'))]) {
         await a.set('k', 'old');
-        await sleep(40);
+        await pass(40);
         await until(async () => (await a.fetch('k', load)) === 'old' && ends.length === 1);
         await end();
         await expect.poll(() => listed(b.keys())).toEqual([]);
@@ -137,7 +158,7 @@ for (const [title, start] of Object.entries(SERVERS))
         onError: (error) => errors.push(error.message),
       });
       await a.set('k', 'old');
-      await sleep(40);
+      await pass(40);
       const fail = () => Promise.reject(new Error('down'));
       expect(await b.fetch('k', fail)).toBe('old');
       const aborted: unknown[] = [];
@@ -153,7 +174,7 @@ for (const [title, start] of Object.entries(SERVERS))
       const [a] = await two(url);
       for (const ms of [-5, 0, 30, 60_000])
         expect(await a.fetch(ms, (...args) => ms + args.length, { ttlMs: (value) => value })).toBe(ms);
-      await sleep(50);
+      await pass(50);
       expect(await listed(a.keys())).toEqual(['60000']);
     });
 
@@ -187,8 +208,9 @@ for (const [title, start] of Object.entries(SERVERS))
         await until(() => ends.length === 1);
         await a.invalidate('x');
         let loads = 0;
+        const leases = watchLeases();
         const later = [a, a, a].map((cache) => cache.fetch('k', () => `new ${++loads}`, options));
-        await sleep(50);
+        await until('the later fetches wait', () => leases.askers() > 0);
         ends[0]('old');
         expect(await Promise.all([early, ...later])).toEqual(['old', 'new 1', 'new 1', 'new 1']);
         expect(await b.get('k')).toBe('new 1');
@@ -229,15 +251,15 @@ for (const [title, start] of Object.entries(SERVERS))
         // The first write waits for a lease, which is longer than a load can be joined.
         await b.delete('other');
         for (const former of ['old', undefined]) {
-          const ends: ((value: string | undefined) => void)[] = [];
+          const [began, ending] = [Promise.withResolvers<void>(), Promise.withResolvers<string | undefined>()];
           const options = { tags: ['k'] };
           await a.delete('k');
-          const early = a.fetch('k', () => new Promise<string | undefined>((end) => ends.push(end)), options);
-          while (ends.length === 0) await sleep(1);
+          const early = a.fetch('k', () => (began.resolve(), ending.promise), options);
+          await began.promise;
           await b[method]('k', 'new', options);
           const later = a.fetch('k', () => 'new', options);
           await a.has('k');
-          ends[0](former);
+          ending.resolve(former);
           expect([await early, await later]).toEqual([former, 'new']);
         }
       },
@@ -252,11 +274,17 @@ for (const [title, start] of Object.entries(SERVERS))
         const early = a.fetch(key, () => (began.resolve(), ending.promise), options);
         await began.promise;
         await b.invalidate('t');
-        // After this time, a fetch of the same process waits for the lease too.
-        await sleep(150);
+        // A fetch of the same process now waits for the lease too, as it does when the load is old.
+        loadsOf(a).forget(key);
+        const leases = watchLeases();
         let loads = 0;
-        const later = [a, b, ...others].map((cache) => cache.fetch(key, () => (loads++, sleep(1000, value)), options));
-        await sleep(300);
+        const load = async () => {
+          loads++;
+          await until('the four others wait for this load too', () => loads > 1 || leases.waiters() >= 8);
+          return value;
+        };
+        const later = [a, b, ...others].map((cache) => cache.fetch(key, load, options));
+        await until('all wait for the early load', () => leases.askers() >= 5 && leases.waiters() >= 4);
         ending.resolve(undefined);
         expect([await early, await Promise.all(later)]).toEqual([undefined, Array(5).fill(value)]);
         // On a loaded machine, a fetch may begin only during the second load.
@@ -278,7 +306,9 @@ for (const [title, start] of Object.entries(SERVERS))
         await end();
         expect(await v2.get(7)).toBeUndefined();
       }
-      const both = [v1.fetch(8, () => sleep(20, 1)), a.part('price', { version: 2 }).fetch(8, () => sleep(20, 2))];
+      const leases = watchLeases();
+      const awaited = (value: number) => () => until('a fetch waits', () => leases.askers() > 0 && value);
+      const both = [v1.fetch(8, awaited(1)), a.part('price', { version: 2 }).fetch(8, awaited(2))];
       expect([await Promise.all(both), await b.get('user:7')]).toEqual([[1, 2], new Date(1)]);
       expectTypeOf(await a.fetch('k', async () => ({ id: 1 }))).toEqualTypeOf<{ id: number }>();
     });
@@ -286,7 +316,7 @@ for (const [title, start] of Object.entries(SERVERS))
     test('many keys are set, fetched with one load, and deleted', async () => {
       const [a, b] = await two(url);
       const calls: number[][] = [];
-      const load = (ids: number[]) => sleep(50, new Map(ids.map((id) => [id, id === 3 ? undefined : -id])));
+      const load = (ids: number[]) => new Map(ids.map((id) => [id, id === 3 ? undefined : -id]));
       const noted = (ids: number[]) => load(calls[calls.push(ids.sort((x, y) => x - y)) - 1]);
       await a.setMany(new Map([1, 2].map((id) => [id, id])), { tags: ['t'] });
       expect(await b.fetchMany([4, 1, 3, 2, 4], noted)).toEqual([-4, 1, undefined, 2, -4]);
@@ -294,7 +324,9 @@ for (const [title, start] of Object.entries(SERVERS))
       expect(await b.fetchMany<string | number, number>(['20', 21], () => new Map().set(20, 1).set('21', 2))).toEqual([
         1, 2,
       ]);
-      const crossed = [a.fetchMany([5, 6, 7], noted), b.fetchMany([8, 7, 6], noted)];
+      const leases = watchLeases();
+      const overlapping = (ids: number[]) => until(() => leases.contenders() === 6).then(() => noted(ids));
+      const crossed = [a.fetchMany([5, 6, 7], overlapping), b.fetchMany([8, 7, 6], overlapping)];
       expect((await Promise.all(crossed)).flat()).toEqual([-5, -6, -7, -8, -7, -6]);
       expect(calls.flat().sort((x, y) => x - y)).toEqual([5, 6, 7, 8]);
       await expect(a.fetchMany([9, 10], () => [1])).rejects.toThrow('array of 2 values');
@@ -397,8 +429,8 @@ test('a silent server costs misses, and does not return with a value whose chang
   const [a, b] = await two(server.url, { timeoutMs: 2000 });
   await a.set('k', 'old');
   await a.get('k');
+  await server.advance(LEASE_MS + 5);
   server.delay(60_000);
-  await sleep(LEASE_MS + 5);
   expect(await a.fetch('k', () => 'loaded')).toBe('loaded');
   await expect(a.set('k', 'new')).rejects.toMatchObject({ name: 'CacheError' });
   server.delay(0);
@@ -408,12 +440,20 @@ test('a silent server costs misses, and does not return with a value whose chang
   });
 });
 
-test.runIf(rounds(0, 1) > 0)('a waiter of the same process takes over from a loader that hangs', async () => {
+test('a waiter of the same process takes over from a loader that hangs', async () => {
   await using server = await startServer();
   const [cache] = await two(server.url);
   await new Promise((begun) => void cache.fetch('k', () => new Promise(begun)));
-  await sleep(2 * LEASE_MS);
-  expect(await cache.fetch('k', () => 'second')).toBe('second');
+  const { monotonicMs } = realClock;
+  const clock = vi.spyOn(realClock, 'monotonicMs').mockImplementation(() => monotonicMs() + 1000);
+  onTestFinished(() => clock.mockRestore());
+  const leases = watchLeases();
+  const second = cache.fetch('k', () => 'second');
+  await until('the second fetch waits', () => leases.askers() > 0);
+  // After a minute, the load counts as hung, and its lease is no longer renewed.
+  clock.mockImplementation(() => monotonicMs() + 61_000);
+  await server.advance(4000);
+  expect(await second).toBe('second');
 });
 
 test('a load that seems dead is joined and not voided, so its result is stored', async () => {
@@ -437,7 +477,7 @@ test('an unchanged value is transferred once, however it is read', async () => {
   const [a, b] = await two(server.url);
   server.command('SET', `{c${names - 1}:k}`, 'j:{"text":"v"}');
   const values = await Promise.all(Array.from({ length: 300 }, () => b.fetch('k', () => 'unused')));
-  await sleep(LEASE_MS + 50);
+  await server.advance(LEASE_MS + 50);
   expect([new Set(values).size, await b.get('k')]).toEqual([300, { text: 'v' }]);
   expect(String(server.command('INFO', 'commandstats'))).toContain('cmdstat_get:calls=1,');
   await a.set('k', 'new');
@@ -489,11 +529,16 @@ test('a loader that would wait for itself gets an error', async () => {
   const [cache] = await two(server.url);
   const through = (key: string, next: () => Promise<unknown>) => () => cache.fetch(key, next);
   const own = through('a', () => cache.fetch('a', () => 1));
-  const later = through('b', () => sleep(150).then(through('b', async () => 1)));
-  const load = (i: number): Promise<unknown> => cache.fetch(i, () => sleep(20).then(() => load((i + 1) % 3)));
+  const loads = loadsOf(cache);
+  // This inner fetch does not join the outer one, as if it came late.
+  const later = through('b', () => (loads.forget('b'), cache.fetch('b', () => 1)));
+  let begun = 0;
+  const allBegun = () => (begun++, until(() => begun >= 3));
+  const load = (i: number): Promise<unknown> => cache.fetch(i, () => allBegun().then(() => load((i + 1) % 3)));
   const circle = [0, 1, 2].map((i) => () => load(i));
   await Promise.all([own, later, ...circle].map((fetch) => expect(fetch()).rejects.toThrow('wait for itself')));
-  const slow = () => cache.fetch('slow', () => sleep(300, 1));
+  // This load lasts until the loaders of `c` and `d` have been checked for a circle.
+  const slow = () => cache.fetch('slow', () => until(() => loads['waits'].size >= 2 && 1));
   expect(await Promise.all([slow(), through('c', slow)(), through('d', through('c', slow))()])).toEqual([1, 1, 1]);
 });
 
