@@ -11,7 +11,7 @@ import { Child } from '../harness/child';
 import { build, hasProgram } from '../harness/daemon';
 import { makeFolder } from '../harness/folder';
 import { RedisProcess } from '../harness/redis';
-import { sleep, until } from '../harness/until';
+import { until } from '../harness/until';
 import { rounds } from '../rounds';
 
 const OPTIONS = { project: 'shop', name: 'copies', private: false, lingerMs: 1, timeoutMs: 60_000 };
@@ -57,15 +57,15 @@ test.each(Object.entries(PLACES))('at %s, busy, frozen and killed readers get no
   await Promise.all([reader.says(/ready/), victim.says(/ready/)]);
   const ends = [() => cache.delete('k'), () => cache.invalidate('t'), () => cache.clear('k'), () => null];
   for (let i = 1; i <= rounds(12, 60); i++) {
-    await cache.set('k', i, { tags: ['t'] });
-    await reader.says(new RegExp(`has ${i}\n`));
-    await sleep(10);
+    const [former, next] = [2 * i, 2 * i + 1];
+    await cache.set('k', former, { tags: ['t'] });
+    await reader.says(new RegExp(`has a copy of ${former}\n`));
     if (i === 5) await victim.end();
     if (i % 3 === 0) reader.child.kill('SIGSTOP');
-    await (ends[i % ends.length]() ?? cache.set('k', i + 1, { tags: ['t'] }));
-    writeSync(descriptor, Buffer.of(i + 1), 0, 1, 0);
+    await (ends[i % ends.length]() ?? cache.set('k', next, { tags: ['t'] }));
+    writeSync(descriptor, Buffer.of(next), 0, 1, 0);
     reader.child.kill('SIGCONT');
-    await sleep(5);
+    await reader.says(new RegExp(`has read after ${next}\n`));
   }
   writeSync(descriptor, Buffer.of(255), 0, 1, 0);
   await reader.ended;
@@ -129,6 +129,8 @@ test('a reader follows writes whose invalidations never arrive, with the rights 
   const relay = createServer((near) => {
     const far = near.on('error', () => undefined).pipe(connect(server.port, '127.0.0.1').on('error', () => undefined));
     far.on('data', (bytes) => near.write(bytes.toString('latin1').replaceAll(lost, ''), 'latin1'));
+    // Otherwise the reader would wait for its timeout when it closes after the server.
+    far.on('close', () => near.destroy());
   }).listen(0, '127.0.0.1');
   onTestFinished(() => void relay.close());
   await until(() => relay.listening);
