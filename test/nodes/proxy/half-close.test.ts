@@ -8,14 +8,16 @@ import { connect as connectTls } from 'node:tls';
 import { describe, expect, onTestFinished, test } from 'vitest';
 import { startGateway, type Middleware } from 'slotcache';
 import { startServer } from 'slotcache/testing';
+import { nextTurn, pause, realTimers } from '../../../src/base';
 import { LATE_MS } from '../../../src/nodes/proxy/clients/presence';
 import { makeFolder } from '../../harness/folder';
 import { freePort } from '../../harness/ports';
-import { sleep } from '../../harness/until';
+import { until } from '../../harness/until';
 import { watchInvariants } from '../../invariants';
 import { Authority, hasOpenssl } from '../../net/authority';
+import { SteppedTime } from '../../sim/stepped-time';
 
-const slow: Middleware = (_, next) => sleep(1).then(() => next());
+const slow: Middleware = (_, next) => nextTurn(realTimers).then(() => next());
 
 /** Returns all that arrives until the proxy ends the connection. */
 async function repliesTo(socket: Socket, commands: string): Promise<string> {
@@ -27,12 +29,16 @@ async function repliesTo(socket: Socket, commands: string): Promise<string> {
 
 test('a write that slow middleware has kept does not run, but a read does', async () => {
   const server = await startServer();
-  const verySlow: Middleware = (_, next) => sleep(LATE_MS + 50).then(() => next());
+  const time = new SteppedTime();
+  let kept = 0;
+  const verySlow: Middleware = (_, next) => (kept++, pause(time.timers, LATE_MS + 50).then(() => next()));
   const port = freePort();
-  const gateway = await startGateway({ servers: [server.url], use: [verySlow], settings: { port } });
-  onTestFinished(() => gateway.stop().then(() => server.stop()));
+  const gateway = await startGateway({ servers: [server.url], use: [verySlow], settings: { port } }, time.world);
+  onTestFinished(() => time.passDuring(gateway.stop()).then(() => server.stop()));
   watchInvariants(gateway.node);
   const replies = ['SET k old\r\n', 'GET other\r\n'].map((text) => repliesTo(connect(port, '127.0.0.1'), text));
+  await until(() => kept === 2 && gateway.node.sessions.values().every(({ presence }) => presence.hasInputEnded));
+  await time.pass(LATE_MS + 50);
   expect(await Promise.all(replies)).toEqual(['', '$-1\r\n']);
   expect(server.command('GET', 'k')).toBeNull();
 });

@@ -71,6 +71,7 @@ export class OwnPeer implements Peer {
   static async start(
     settings: Readonly<Record<string, string>> = {},
     directory = mkdtempSync(join(tmpdir(), 'slotcache-replica-')),
+    world = realWorld(),
   ): Promise<OwnPeer> {
     const table = serverSettings();
     const port = Number(settings['port'] ?? freePort());
@@ -84,7 +85,7 @@ export class OwnPeer implements Peer {
       'repl-diskless-sync-delay': '0',
       ...settings,
     });
-    const node = new DataNode(realWorld({ log: (_level, message) => void log.push(message) }), table);
+    const node = new DataNode({ ...world, log: (_level, message) => void log.push(message) }, table);
     await node.start();
     const client = await Client.connect({ host: HOST, port }, realTimers);
     return new OwnPeer(node, port, directory, client, log);

@@ -5,6 +5,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { afterEach, expect, it } from 'vitest';
 import { CacheError } from '../../../src/base';
 import { until } from '../../harness/until';
+import { SteppedTime } from '../../sim/stepped-time';
 import { rdbFile } from '../../storage/rdb/rdb-files';
 import { follow, infoOf, stopLater, OwnPeer, stopAll } from './replicas';
 
@@ -35,7 +36,8 @@ it('stops at a command that fails, and follows again when it is told to', async 
 });
 
 it('keeps its data if it cannot load the snapshot, and does not ask for one each second', async () => {
-  const replica = stopLater(await OwnPeer.start());
+  const time = new SteppedTime();
+  const replica = stopLater(await OwnPeer.start({}, undefined, time.world));
   await replica.say('SET', 'old', '1');
   let snapshots = 0;
   const master = createServer((socket) => {
@@ -53,11 +55,11 @@ it('keeps its data if it cannot load the snapshot, and does not ask for one each
   await new Promise<void>((resolve) => master.listen(0, '127.0.0.1', resolve));
   try {
     await replica.say('REPLICAOF', '127.0.0.1', String((master.address() as AddressInfo).port));
-    await until('the error', async () => (await infoOf(replica, 'slotcache_replication_error')) !== '');
+    await time.passUntil('the error', async () => (await infoOf(replica, 'slotcache_replication_error')) !== '');
     expect(await infoOf(replica, 'slotcache_replication_error')).toContain("of a module's type");
     expect(await replica.say('GET', 'old')).toBe('1');
     expect(await infoOf(replica, 'loading')).toBe('0');
-    await new Promise((resolve) => setTimeout(resolve, 2500));
+    await time.pass(5000);
     expect(snapshots).toBe(1);
   } finally {
     master.close();

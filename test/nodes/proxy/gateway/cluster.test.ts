@@ -28,22 +28,25 @@ test('tenants get no error from a failover or a move, and the clients of other p
     bob: await createClient({ url: `redis://bob:secret@127.0.0.1:${gateway.port}` }).connect(),
   };
   let isOver = false;
-  const work = Object.entries(clients).map(async ([user, client]) => {
-    let count = 0;
-    for (; !isOver; count++) {
+  const counts = [0, 0];
+  const tenMoreRounds = () => Promise.all(counts.map((before, i) => until(() => counts[i] >= before + 10)));
+  const work = Object.entries(clients).map(async ([user, client], i) => {
+    for (; !isOver; counts[i]++) {
+      const count = counts[i];
+      // The pause only limits the load.
       const replies = await Promise.all([client.get(`k${count}`), client.set(`own${count}`, user), sleep(5)]);
       expect(replies).toEqual([`${user}:k${count}`, 'OK', undefined]);
     }
-    expect(await client.get(`own${count - 1}`)).toBe(user);
+    expect(await client.get(`own${counts[i] - 1}`)).toBe(user);
     await client.quit();
   });
   const disturb = async () => {
-    await sleep(100);
+    await tenMoreRounds();
     await cluster.kill(1);
     await cluster.settled(60_000);
     await cluster.control('SLOTS', 'MOVE', '0-63', 2);
     await until(() => gateway.node.router.view.slotsOf(2).length === 576);
-    await sleep(100);
+    await tenMoreRounds();
   };
   await Promise.all([...work, disturb().finally(() => (isOver = true))]);
   await expect.poll(() => plain.command('SENTINEL', 'SENTINELS', 'mymaster')).toEqual([]);

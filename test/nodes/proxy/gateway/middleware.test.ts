@@ -12,6 +12,7 @@ import { build, Daemon, endAll, ROOT } from '../../../harness/daemon';
 import { makeFolder } from '../../../harness/folder';
 import { freePort } from '../../../harness/ports';
 import { sleep, until } from '../../../harness/until';
+import { SteppedTime } from '../../../sim/stepped-time';
 import { gatewayWith, latch } from './setup';
 
 afterEach(endAll);
@@ -135,13 +136,15 @@ test.each<[string, Middleware]>([
 });
 
 test('a blocked command has no time limit, and ends with its client', async () => {
-  const { client, server, text } = await gatewayWith([pass], { 'middleware-timeout': 100 });
+  const time = new SteppedTime();
+  const { client, server, text } = await gatewayWith([pass], { 'middleware-timeout': 100 }, undefined, time);
   const [leaving, staying] = [text(), text()];
   leaving.send(`BLPOP jobs 0${'; PING'.repeat(50)}`);
   staying.send('BLPOP jobs 0');
   await until(() => server.node.blocking.count === 2);
   leaving.socket.destroy();
-  await Promise.all([until(() => server.node.blocking.count === 1), sleep(400)]);
+  await time.passUntil('the command of the client that left ends', () => server.node.blocking.count === 1);
+  await time.pass(1000);
   await client.command('RPUSH', 'jobs', 'first');
   expect(await staying.until('first')).toBe('*2 jobs first');
 });

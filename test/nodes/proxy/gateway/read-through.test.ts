@@ -1,25 +1,37 @@
 import { expect, test } from 'vitest';
 import { connect, keyPrefix, readThrough, type Middleware } from 'slotcache';
-import { sleep, until } from '../../../harness/until';
+import { isLease } from '../../../../src/parts/loading';
+import { until } from '../../../harness/until';
 import { gatewayWith, latch } from './setup';
+
+/** Middleware that notes the clients that have asked who holds a lease. They then wait for that load. */
+function noteWaiters(waiters: Set<unknown>): Middleware {
+  return async ({ client, keys, name }, next) => {
+    const reply = await next();
+    if (name === 'GET' && isLease(keys[0])) waiters.add(client);
+    return reply;
+  };
+}
 
 /** Two gateways before one server, whose loads end when the test says so. */
 async function twoGateways(...later: Middleware[]) {
   const value = latch<string>();
   const loaded: string[] = [];
   const use = () => readThrough({ load: (key) => (loaded.push(key), value), ttlMs: 600_000, keys: /^user/g });
-  const first = await gatewayWith([use(), ...later]);
-  return { first, second: await gatewayWith([use()], {}, first.server), loaded, server: first.server, value };
+  const waiters = new Set();
+  const first = await gatewayWith([use(), noteWaiters(waiters), ...later]);
+  const second = await gatewayWith([use(), noteWaiters(waiters)], {}, first.server);
+  return { first, second, loaded, server: first.server, value, waiters };
 }
 
 test('a key is loaded once, however many ask at however many gateways, even if the first one leaves', async () => {
-  const { first, loaded, second, server, value } = await twoGateways();
+  const { first, loaded, second, server, value, waiters } = await twoGateways();
   first.client.command('GET', 'user').catch(() => undefined);
   await until(() => loaded.length > 0);
   await first.client.close();
   const clients = await Promise.all(Array.from({ length: 20 }, (_, i) => connect([first, second][i % 2].gateway.url)));
   const replies = Promise.all(clients.map((client) => client.command('MGET', 'user', 'other')));
-  await sleep(50);
+  await until('all wait', () => waiters.size === clients.length || loaded.length > 1);
   value.open('Ada');
   expect(await replies).toEqual(clients.map(() => ['Ada', null]));
   expect([loaded, server.command('KEYS', '*')]).toEqual([['user'], ['user']]);
@@ -52,7 +64,9 @@ test('a DEL just before the value is stored wins too', async () => {
 });
 
 test('tenants and databases share no load, even if the prefix is added later', async () => {
-  const load = readThrough({ load: (_, { client, database }) => sleep(20).then(() => `${client.id} ${database}`) });
+  let begun = 0;
+  const allBegun = () => (begun++, until('three loads overlap', () => begun === 3));
+  const load = readThrough({ load: (_, { client, database }) => allBegun().then(() => `${client.id} ${database}`) });
   const { gateway } = await gatewayWith([load, keyPrefix(({ client }) => `${client.id % 2}:`)]);
   const clients = [await connect(gateway.url), await connect(gateway.url), await connect(`${gateway.url}/1`)];
   expect(await Promise.all(clients.map((client) => client.command('GET', 'a')))).toEqual(['2 0', '3 0', '4 1']);
@@ -90,7 +104,18 @@ test.each([
   const use = () => readThrough({ load: () => new Promise<string>((end) => ends.push(end)) });
   const first = await gatewayWith([use()]);
   const { server } = first;
-  const second = await gatewayWith([use()], { 'middleware-timeout': 60_000 }, server);
+  const stillWaiting = new Set();
+  // A waiter that may load learns that by deleting a key. Only those who ask for the lease after that count.
+  const noteTakeOver: Middleware = async ({ name }, next) => {
+    const reply = await next();
+    if (name === 'DEL' && reply === 1) stillWaiting.clear();
+    return reply;
+  };
+  const second = await gatewayWith(
+    [use(), noteTakeOver, noteWaiters(stillWaiting)],
+    { 'middleware-timeout': 60_000 },
+    server,
+  );
   const slow = first.client.command('GET', 'user');
   await until(() => ends.length === 1);
   const waiters = await Promise.all([0, 1, 2].map(() => connect(second.gateway.url)));
@@ -99,7 +124,7 @@ test.each([
   await expect(slow).rejects.toThrow('has not answered');
   await first.client.close();
   await until(() => ends.length === 2);
-  await sleep(300);
+  await until('the two others wait on', () => stillWaiting.size >= 2 || ends.length > 2);
   expect(ends).toHaveLength(2);
   await second.client.command(...write.split(' '));
   ends[ending](['first', 'second'][ending]);

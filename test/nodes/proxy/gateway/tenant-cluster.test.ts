@@ -43,15 +43,19 @@ test.for(['{$}:', '$:'])('a heavy tenant stays at its limit, and a nearly full o
   expect(bytes / LIMIT).toBeGreaterThan(0.9);
   const errors: unknown[] = [];
   let isOver = false;
+  let batches = 0;
   const writing = adas.map(async (ada, i) => {
     for (let from = i * 1e6; !isOver; from += 10) {
       const replies = [...(await ada.pipeline(sets(from, 10))), ...(await bob.pipeline(sets(from % 1000, 2)))];
       errors.push(...replies.filter((reply) => reply !== 'OK'));
+      batches++;
+      // The pause sets the rate of the writes.
       await sleep(50);
     }
   });
   const expectLimits = async () => {
-    await sleep(1500);
+    const before = batches;
+    await until('60 more batches of writes', () => batches >= before + 60);
     expect((await usageOf('ada')).bytes / LIMIT).toBeLessThan(1.25);
     expect(await adas[0].command('DBSIZE')).toBeLessThan(2048 * 1.25);
     expect(await bob.command('DBSIZE')).toBe(1501);

@@ -3,15 +3,16 @@
  */
 import { once } from 'node:events';
 import { Redis } from 'ioredis';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { connect, keyPrefix, readThrough, startGateway, type TenantLimits } from 'slotcache';
 import { proxyMetrics } from '../../../../src/nodes/proxy';
 import { type GatewayOptions } from 'slotcache/proxy';
 import { startServer } from 'slotcache/testing';
 import { RedisProcess } from '../../../harness/redis';
-import { sleep, until } from '../../../harness/until';
+import { until } from '../../../harness/until';
 import { watchInvariants } from '../../../invariants';
 import { TextClient } from '../../../net/text-client';
+import { SteppedTime } from '../../../sim/stepped-time';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -22,21 +23,25 @@ const FORMS = ['{$}:', '$:'];
 async function open(
   limits: TenantLimits,
   { form = '{$}:', policy = 'noeviction', transparent = true, ...options } = {},
+  time?: SteppedTime,
 ) {
   const server = await startServer({ 'maxmemory-policy': policy as 'noeviction' });
   const tenants = keyPrefix(({ user }) => (user === 'root' ? null : form.replace('$', user)), {
     transparent,
     limits: ({ user }) => (user === 'ada' ? limits : null),
   });
-  const gateway = await startGateway({
-    servers: [server.url],
-    use: [tenants],
-    login: ({ isValid, user }) => (isValid ? user : { user }),
-    settings: { user: ['root on >x ~* &* +@all'] },
-    ...(options as GatewayOptions),
-  });
+  const gateway = await startGateway(
+    {
+      servers: [server.url],
+      use: [tenants],
+      login: ({ isValid, user }) => (isValid ? user : { user }),
+      settings: { user: ['root on >x ~* &* +@all'] },
+      ...(options as GatewayOptions),
+    },
+    time?.world,
+  );
   watchInvariants(gateway.node);
-  onTestFinished(() => gateway.stop().then(() => server.stop()));
+  onTestFinished(() => (time?.passDuring(gateway.stop()) ?? gateway.stop()).then(() => server.stop()));
   const as = (user: string) => connect(`redis://${user}:x@127.0.0.1:${gateway.port}`);
   const usageOf = async (user: string) => (await gateway.tenants()).find(({ prefix }) => prefix.includes(user))!;
   return { as, gateway, server, usageOf };
@@ -219,6 +224,7 @@ test('a new plan applies although the tenant sends nothing', async () => {
 
 test.for([true, false])('a script ends at its limit, and its writes stay; transparent: %s', async (transparent) => {
   const { as, server, usageOf } = await open({ scriptMs: 50 }, { transparent });
+  server.command('CONFIG', 'SET', 'repl-diskless-sync-delay', 0);
   const replica = await startServer({ replicaof: `127.0.0.1 ${server.port}` });
   const copy = await connect(replica.url);
   await until(async () => String(await copy.command('INFO', 'replication')).includes('link_status:up'));
@@ -237,13 +243,14 @@ test.for([true, false])('a script ends at its limit, and its writes stay; transp
 });
 
 test('of many queued scripts or one transaction, only one runs to its limit in front of another tenant', async () => {
-  const { as } = await open({ scriptMs: 50 });
+  const { as, server } = await open({ scriptMs: 50 });
   const [ada, bob] = [await as('ada'), await as('bob')];
   const counting = "redis.call('RPUSH', 'begun', KEYS[1]) while true do end";
   const scripts = Array.from({ length: 5 }, (_, i) => ['EVAL', counting, 1, `k${i}`]);
   await ada.command('GET', 'k');
+  const suspend = vi.spyOn(server.node.suspension, 'suspend');
   const queued = ada.pipeline(scripts);
-  await sleep(20);
+  await until('a script runs', () => suspend.mock.calls.length > 0);
   expect(await Promise.race([bob.command('SET', 'k', 1), queued])).toBe('OK');
   // None is refused for the turns of others.
   expect(errorsIn(await queued).map((text) => text.split(' ')[0])).toEqual(Array(5).fill('INTERRUPTED'));
@@ -400,7 +407,8 @@ test('an account cannot take the name of a user of the gateway', async () => {
 test('a login has limits and an expiry, and an operator can close its clients', async () => {
   const login: GatewayOptions['login'] = ({ isValid, password, user }) =>
     isValid ? user : { user, limits: { requestBytes: 100 }, ...(password !== 'x' && { ttlMs: Number(password) }) };
-  const { as, gateway } = await open({}, { login } as object);
+  const time = new SteppedTime();
+  const { as, gateway } = await open({}, { login } as object, time);
   const [ada, bob, root] = [await as('ada'), await as('bob'), await as('root')];
   await expect(ada.command('GET', 'k'.repeat(100))).rejects.toThrow("'requestBytes'");
   expect(await root.command('CLIENT', 'KILL', 'USER', 'ada')).toBe(1);
@@ -409,8 +417,9 @@ test('a login has limits and an expiry, and an operator can close its clients', 
     ['AUTH', 'bob', '100'],
     ['AUTH', 'bob', '60000'],
   ]);
-  await sleep(400);
+  await time.pass(400);
   expect(await bob.command('AUTH', 'bob', '100')).toBe('OK');
+  await time.pass(400);
   await until(() => gateway.node.sessions.size === 1);
 });
 
@@ -428,8 +437,12 @@ test('a connection that logs in as another tenant hears nothing of the former on
   ]);
   await pooled.ask('AUTH bob x', 'OK');
   expect(await ada.command('PUBLISH', 'news', 'secret')).toBe(0);
+  // When this client has heard of the write, the gateway has passed on its invalidations.
+  const witness = new TextClient(gateway.port);
+  await witness.ask('HELLO 3 AUTH ada x; CLIENT TRACKING ON BCAST; PING', 'PONG');
   await ada.command('SET', 'secret', 1);
-  await sleep(50);
+  await witness.until('secret');
+  await ada.command('GET', 'secret');
   expect(await pooled.ask('PING', 'PONG')).not.toContain('secret');
 });
 
