@@ -1,14 +1,17 @@
 /**
  * Clients of Sentinel that skip the proxy: what the direct name says, and what the data nodes do with those clients.
+ * absences.test.ts has the cases that need a long time to pass.
  */
 import { connect } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { Redis, type RedisOptions } from 'ioredis';
 import { expect, onTestFinished, test } from 'vitest';
+import type { ProxyNode } from '../../../../src/nodes/proxy';
+import type { DataNode } from '../../../../src/nodes/server';
 import { startCluster, type ClusterOptions, type NodeName, type TestCluster } from '../../../../src/public/testing';
 import { parseSlots } from '../../../../src/slots';
 import { freePort } from '../../../harness/ports';
-import { sleep } from '../../../harness/until';
+import { sleep, until } from '../../../harness/until';
 import { addressOf, startControl, startMirror } from '../../mirror/stage';
 import { startPeers } from '../../proxy/over-tcp';
 
@@ -37,6 +40,7 @@ function open(options: RedisOptions): Redis {
 
 const directPortOf = (cluster: TestCluster, name: NodeName): number =>
   (cluster.node(name).node.settings.values as any)['direct-port'];
+const proxyOf = (cluster: TestCluster) => cluster.node('proxy').node as ProxyNode;
 const once = (port: number, options: RedisOptions = {}): Redis => open({ port, retryStrategy: null, ...options });
 const reach = (client: Redis): Promise<number> => client.ping().then(() => client.stream.remotePort!);
 
@@ -147,10 +151,12 @@ test.each([false, true])(
     const clients = Array.from({ length: 6 }, () => open({ ...cluster.sentinelOptions(), failoverDetector }));
     let committed = 0;
     let isOver = false;
-    const work = clients.map(async (client) => {
-      while (!isOver) {
+    const attempts = clients.map(() => 0);
+    const work = clients.map(async (client, i) => {
+      for (; !isOver; attempts[i]++) {
         await client.watch('n');
         const value = Number(await client.get('n'));
+        // The pause makes it likely that a change meets an open WATCH.
         await sleep(2);
         if (
           (await client
@@ -161,11 +167,16 @@ test.each([false, true])(
           committed++;
       }
     });
+    // The proxy publishes a change with a delay, and some clients reconnect at that message.
+    const clientsFollow = async (): Promise<void> => {
+      await until('the change is published', () => proxyOf(cluster).sentinel.direct.isSettled);
+      await Promise.all(attempts.map((before, i) => until('the clients go on', () => attempts[i] >= before + 5)));
+    };
     const events = async (): Promise<void> => {
       for (let i = 0; i < 3; i++) await cluster.control('GROUP', 'SWITCH', 1).then(() => cluster.settled());
-      await sleep(500);
+      await clientsFollow();
       await move(cluster, '0-511', 2);
-      await sleep(500);
+      await clientsFollow();
     };
     await Promise.all([...work, events().finally(() => (isOver = true))]);
     expect(await clients[0].get('n')).toBe(String(committed));
@@ -206,21 +217,6 @@ test('a former master serves no reader that may have asked for the master, and l
   const newReader = () => once(port).on('error', ({ code }: any) => errors.push(code));
   await expect.poll(() => newReader().get('k').catch(String)).toBe('v');
   expect(errors).toContain('ECONNREFUSED');
-});
-
-test('a proxy that has slept through a switch does not name the former master', async () => {
-  await using cluster = await start({ proxies: 2 });
-  const [sleeper, former] = [cluster.node('proxy 1'), directPortOf(cluster, '1 master')];
-  const client = once(sleeper.port);
-  const ask = async () => Number(((await client.call('SENTINEL', 'GET-MASTER-ADDR-BY-NAME', NAME)) as string[])[1]);
-  expect(await ask()).toBe(former);
-  await cluster.partition([sleeper], ['configs']);
-  await cluster.freeze(sleeper);
-  await cluster.control('GROUP', 'SWITCH', 1);
-  await sleep(2000);
-  const answer = ask();
-  (sleeper as any).runner.resume();
-  expect(await answer).not.toBe(former);
 });
 
 test('a client that takes a replica for the master is closed, but not a reader, and not within MULTI', async () => {
@@ -283,7 +279,7 @@ test('direct clients go on without config servers, and after a restart of everyt
   await client.incr('n');
   const { stream } = client;
   await cluster.kill('configs');
-  await sleep(4000);
+  await until('the lease of the proxy ends', () => !proxyOf(cluster).mayServe);
   expect(await client.incr('n')).toBe(2);
   expect(client.stream).toBe(stream);
   expect(await reach(open(options))).toBe(directPortOf(cluster, '1 master'));
@@ -335,7 +331,9 @@ test('a direct client notes the same uses of several slots as one of the proxy',
       for (const line of lines.replace('$', String(i + cases.length)).split('; '))
         await client.call(...(line.split(' ') as [string])).catch(String);
     }
-    await sleep(300);
+    const { moves } = cluster.node('1 master').node as DataNode;
+    const reporters = [proxyOf(cluster).controlPlane!.uses, moves!.scriptKeys.uses];
+    await until('the view has all uses', () => reporters.every((uses) => uses['unconfirmed'].size === 0));
     return (cluster.node('config leader').node as any).plane.state.view.databases.entries;
   };
   const throughProxy = await usesBy(({ port }) => port);
