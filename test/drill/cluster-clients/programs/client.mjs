@@ -34,7 +34,11 @@ const LIBRARIES = {
     (route === 'proxy' ? GlideClient : GlideClusterClient).createClient({
       addresses: [seed],
       readFrom: route === 'replicas' ? 'preferReplica' : 'primary',
-      ...(ca && { useTLS: true, advancedConfiguration: { tlsAdvancedConfiguration: { rootCertificates: ca } } }),
+      // On a busy machine, the TLS handshakes with all nodes can take longer than the default of two seconds.
+      ...(ca && {
+        useTLS: true,
+        advancedConfiguration: { connectionTimeout: 60_000, tlsAdvancedConfiguration: { rootCertificates: ca } },
+      }),
     }),
 
   /** The worker counts, so a job that runs twice gives a wrong count. */
