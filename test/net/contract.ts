@@ -10,7 +10,6 @@ import { once } from 'node:events';
 import { existsSync, readFileSync, statSync } from 'node:fs';
 import * as net from 'node:net';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import * as tls from 'node:tls';
 import { Output, realTimers } from '../../src/base';
 import type { ServerTls } from '../../src/net/tls-context';
@@ -106,6 +105,14 @@ class Scene {
     return this.dial((await this.listen()).address);
   }
 
+  /** Makes a round trip on a new connection. After that, the transport has seen all bytes that had arrived before. */
+  async roundTrip(): Promise<void> {
+    const { peer, end } = await this.pair();
+    end.onBytes = (bytes) => sendOutput(end, bytes);
+    peer.write('x');
+    await once(peer.resume(), 'data');
+  }
+
   async close(): Promise<void> {
     for (const end of this.ends) end.connection.destroy();
     await Promise.all(this.cleanUps.map((cleanUp) => cleanUp()));
@@ -156,7 +163,7 @@ async function race(scene: Scene, act: (other: End) => void): Promise<End> {
     peer.write('bytes');
   }
   await until(() => second !== null);
-  await sleep(20);
+  await scene.roundTrip();
   return second!;
 }
 
@@ -261,7 +268,7 @@ const CASES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
     end.onBytes = () => end.connection.pauseReading();
     peer.end(data);
     await until(() => end.chunks.length > 0);
-    await sleep(50);
+    await scene.roundTrip();
     assert.deepEqual([end.chunks.length, end.closings], [1, []]);
     await until(() => (end.connection.resumeReading(), end.closings.length > 0));
     assert.ok(end.bytes.equals(data));
@@ -270,8 +277,8 @@ const CASES: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   async 'reads nothing from a connection that is paused when it is accepted'(scene) {
     const { address } = await scene.listen(ANY_PORT, {}, (end) => end.connection.pauseReading());
     const { peer, end } = await scene.dial(address, 'early');
-    peer.end(' and late');
-    await sleep(50);
+    await once(peer.end(' and late'), 'finish');
+    await scene.roundTrip();
     assert.deepEqual([end.chunks, end.closings], [[], []]);
     end.connection.resumeReading();
     assert.equal(await end.closing(), null);

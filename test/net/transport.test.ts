@@ -26,14 +26,23 @@ describe.for(['node', 'native'] as const)('transport %s', (transport) => {
   beforeAll(() => void useTransport(HAS_ADDON ? transport : 'node'));
   afterAll(() => void useTransport(before));
 
-  /** Runs a CommonJS program that has `serve(handler)`, and returns what it prints. */
+  /** Runs a CommonJS program that has `serve(handler)` and `twoPeers(address)`, and returns what it prints. */
   async function run(program: string, openFilesMax = 1024): Promise<string> {
     const start = `
       const net = require('node:net');
       const { listen, useTransport } = require('slotcache/net');
       useTransport('${transport}');
+      let accepted = 0;
       const serve = (received) =>
-        listen({ host: '127.0.0.1', port: 0 }, {}, (it) => ({ received: (b, at) => received(it, b[at]), closed() {} }));`;
+        listen({ host: '127.0.0.1', port: 0 }, {}, (it) => {
+          accepted++;
+          return { received: (b, at) => received(it, b[at]), closed() {} };
+        });
+      const twoPeers = async (address) => {
+        const peers = [net.connect(address), net.connect(address)];
+        while (accepted < 2 || peers.some((peer) => peer.connecting)) await new Promise(setImmediate);
+        return peers;
+      };`;
     const script = `const START = ${JSON.stringify(start)}; ${start}; (async () => { ${program} })();`;
     const args = ['-c', 'ulimit -n "$0" && exec "$@"', String(openFilesMax), process.execPath, '-e', script];
     return (await promisify(execFile)('sh', args, { cwd: ROOT, timeout: 30_000 })).stdout;
@@ -55,9 +64,11 @@ describe.for(['node', 'native'] as const)('transport %s', (transport) => {
         if (byte === 33) throw new Error('thrown');
         connection.write(Buffer.from('served'));
       });
-      const peers = [net.connect(address), net.connect(address)];
-      setTimeout(() => peers.forEach((peer, i) => peer.write('!?'[i])), 100);
-      peers[1].on('data', (bytes) => setTimeout(() => process.exit(console.log(String(bytes))), 100));`;
+      const { once } = require('node:events');
+      const peers = await twoPeers(address);
+      peers.forEach((peer, i) => peer.write('!?'[i]));
+      const [[bytes]] = await Promise.all([once(peers[1], 'data'), once(process, 'uncaughtException')]);
+      process.exit(console.log(String(bytes)));`;
     expect(await run(program)).toBe('thrown\nserved\n');
   });
 
@@ -67,8 +78,7 @@ describe.for(['node', 'native'] as const)('transport %s', (transport) => {
         require('node:fs').writeSync(1, 'called ');
         throw new Error('thrown');
       });
-      const peers = [net.connect(address), net.connect(address)];
-      setTimeout(() => peers.forEach((peer) => peer.write('x')), 100);`;
+      for (const peer of await twoPeers(address)) peer.write('x');`;
     await expect(run(program)).rejects.toMatchObject({ code: 1, stdout: 'called ' });
   });
 

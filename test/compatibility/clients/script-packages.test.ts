@@ -123,8 +123,9 @@ describe.each(targets)('$name', (target) => {
     test('a stalled job goes to another worker', async () => {
       await newQueue().add('a', {});
       await newWorker(null, { lockDuration: 20, skipStalledCheck: true }).getNextJob('lost');
-      const slowly = () => new Promise((resolve) => setTimeout(resolve, 200, 'done'));
-      const [, result] = await once(newWorker(slowly, { stalledInterval: 50, lockRenewTime: 40 }), 'completed');
+      const slowly = (): Promise<string> => once(worker, 'locksRenewed').then(() => 'done');
+      const worker = newWorker(slowly, { stalledInterval: 50, lockRenewTime: 40 });
+      const [, result] = await once(worker, 'completed');
       expect(result).toBe('done');
     });
 

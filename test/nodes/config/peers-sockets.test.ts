@@ -8,7 +8,7 @@ import { afterEach, describe, expect, test } from 'vitest';
 import { realWorld, Settings, silentLog, type World } from '../../../src/base';
 import { PeerMesh, type PeerMeshOptions } from '../../../src/parts/peers/peer-mesh';
 import { peerSockets } from '../../../src/parts/peers/sockets';
-import { listenerSettings, type TlsSettings } from '../../../src/net';
+import { listenerSettings, systemNetwork, type Network, type TlsSettings } from '../../../src/net';
 import { type NodeId, type Transport } from '../../../src/public/raft';
 import { transportConformance } from '../../raft/conformance-transport';
 import { makeFolder } from '../../harness/folder';
@@ -117,7 +117,22 @@ describe.skipIf(!hasOpenssl)('over TLS', () => {
       return settings.values;
     };
     const tls = [tlsOf('one', ours), tlsOf('two', ours), tlsOf('three', theirs)];
-    const made = await Promise.all([1, 2, 3, 4].map((id, i) => listening(id, { secret: '' }, tls[i] ?? null)));
+    const endedPairs = new Set<string>();
+    const worldOf = (id: number) => {
+      const connect: Network['connect'] = (address, handler, ...rest) => {
+        const other = 1 + made.findIndex(({ port }) => 'port' in address && port === address.port);
+        const closed = handler.closed.bind(handler);
+        handler.closed = (error) => {
+          endedPairs.add([id, other].sort((a, b) => a - b).join());
+          closed(error);
+        };
+        systemNetwork.connect(address, handler, ...rest);
+      };
+      return { ...realWorld(), network: { ...systemNetwork, connect } };
+    };
+    const made = await Promise.all(
+      [1, 2, 3, 4].map((id, i) => listening(id, { secret: '' }, tls[i] ?? null, worldOf(id))),
+    );
     const all = made.map(({ address }, i) => ({ id: i + 1, address, incarnation: '' }));
     for (const { mesh } of made) mesh.follow(all);
     await until(() => made[0].mesh.connected.length === 1 && made[1].mesh.connected.length === 1);
@@ -127,7 +142,8 @@ describe.skipIf(!hasOpenssl)('over TLS', () => {
     made[0].mesh.send(2, answer);
     await until(() => heard.length > 0);
     expect(heard).toEqual([[1, answer]]);
-    await sleep(100);
+    // Each pair with one of the others has tried to connect, and failed.
+    await expect.poll(() => [...endedPairs]).toEqual(expect.arrayContaining(['1,3', '1,4', '2,3', '2,4', '3,4']));
     expect(made.map(({ mesh }) => mesh.connected)).toEqual([[2], [1], [], []]);
   });
 });

@@ -244,7 +244,8 @@ describe('a replica among clients', () => {
     const say = node.client();
     const value = 'v'.repeat(500_000);
     for (let i = 0; i < 3; i++) await say(`SET key${i} ${value}`);
-    await new Promise((resolve) => setTimeout(resolve, 250));
+    node.node.replication.feeds.tick();
+    await node.settle();
     expect(await field(node, 'connected_slaves')).toBe('1');
     for (let i = 0; i < 3; i++) await say(`SET key${i} ${value}`);
     await until(async () => (await field(node, 'connected_slaves')) === '0');

@@ -5,6 +5,7 @@
 import { afterEach, describe, expect, test } from 'vitest';
 import { Random } from '../../../../src/base';
 import type { SimulatedDisk } from '../../../../src/testing/disk';
+import { until } from '../../../harness/until';
 import { rounds } from '../../../rounds';
 import { endAll, simulatedDisk, StoredNode, type Settings } from './stored-node';
 
@@ -213,18 +214,20 @@ describe('a stop at any moment', () => {
   test('an interrupted save leaves the former file', async () => {
     const random = new Random(9);
     const disk = simulatedDisk(4);
-    const node = await startOn(disk, {});
+    const node = await StoredNode.start({ dir: '/data' }, { files: disk });
+    const { persistence } = node.node;
     await node.say('SET generation 0');
     await node.say('SAVE');
     const survivors: SimulatedDisk[] = [];
     for (let generation = 1; generation <= 10; generation++) {
       await node.say(`SET generation ${generation}`);
       await node.say('BGSAVE');
-      for (let i = 0; i < 5; i++) {
+      // The power fails before each operation of the disk, and after the last one.
+      do {
+        await until(() => disk.pendingOperations > 0 || !persistence.isSnapshotRunning);
         survivors.push(disk.crash(new Random(random.uint32()), 'power'));
-        await new Promise((resolve) => setTimeout(resolve, 1));
-      }
-      await node.reaches('rdb_bgsave_in_progress', '0');
+      } while (disk.runPending(1) > 0);
+      expect(await node.info('rdb_bgsave_in_progress')).toBe('0');
     }
     for (const survivor of survivors) {
       const again = await startOn(survivor, {});

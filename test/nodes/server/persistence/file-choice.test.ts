@@ -1,12 +1,22 @@
 /**
  * A start loads the newer kind of file, and what a node has not loaded is set aside before it is replaced.
  */
-import { copyFileSync, cpSync, mkdtempSync, readdirSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  mkdtempSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  statSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { DAY_MS, realFiles, realWorld } from '../../../../src/base';
+import { makeFolder } from '../../../harness/folder';
 import { until } from '../../../harness/until';
 import { follow, OwnPeer, stopAll, stopLater, untilLinked } from '../replicas';
 import { endAll, StoredNode, type Settings } from './stored-node';
@@ -36,13 +46,24 @@ async function run(settings: Settings, ...lines: (string | (() => unknown))[]): 
 
 const setAside = (folder = dir): string[] => readdirSync(folder).filter((name) => /^(former|lost)-/.test(name));
 
-/** Returns a step that copies a file or folder as `cp -a` does. It waits first, because the times of files are coarse. */
+/** The times of files are coarse. This resolves when a change gets a later time than all changes so far. */
+async function nextFileTime(): Promise<void> {
+  const probe = join(makeFolder(), 'probe');
+  const touch = (): number => {
+    writeFileSync(probe, 'x');
+    return statSync(probe).ctimeMs;
+  };
+  const beforeMs = touch();
+  await until(() => touch() > beforeMs);
+}
+
+/** Returns a step that copies a file or folder as `cp -a` does. */
 const copy = (from: string, to: string) => async (): Promise<void> => {
-  await sleep(15);
+  await nextFileTime();
   cpSync(join(dir, from), join(dir, to), { recursive: true, preserveTimestamps: true });
 };
 const move = (from: string, to: string) => async (): Promise<void> => {
-  await sleep(15);
+  await nextFileTime();
   renameSync(join(dir, from), join(dir, to));
 };
 

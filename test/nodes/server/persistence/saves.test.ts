@@ -243,7 +243,7 @@ describe('while another thread renames the file of a BGSAVE', () => {
     await node.say('BGSAVE');
     // The snapshot, the write of its only block, and the sync.
     for (let operations = 0; operations < 2; operations++) {
-      while (disk.pendingOperations === 0) await new Promise((resolve) => setTimeout(resolve, 1));
+      await until(() => disk.pendingOperations > 0);
       disk.runPending(1);
     }
     return { disk, node };

@@ -6,6 +6,7 @@ import { Client } from '../../../../src/net';
 import { DataNode, serverSettings } from '../../../../src/nodes/server';
 import { SimulatedDisk } from '../../../../src/testing/disk';
 import { memoryClient } from '../../../harness/memory-client';
+import { until } from '../../../harness/until';
 
 const nodes = new Set<StoredNode>();
 
@@ -61,7 +62,7 @@ export class StoredNode {
 
   /** Resolves when a field of INFO has this value. */
   async reaches(field: string, value: string): Promise<void> {
-    while ((await this.info(field)) !== value) await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(`${field} is ${value}`, async () => (await this.info(field)) === value);
   }
 
   /** Stops without a save, so that the files stay as they are. */

@@ -21,7 +21,10 @@ export function release(node: DataNode): void {
   node.settings.set('maxclients', ['77'], 'client');
 }
 
-/** The reply, or 'nothing' if it does not come within this time. */
+/**
+ * The reply, or 'nothing' if it does not come within this time. The time is real, because only a running clock ends the
+ * slices of a script. Timers fire in their order, so those of the node that are due earlier run first on any machine.
+ */
 export function within(waitMs: number, reply: Promise<unknown>): Promise<unknown> {
   return Promise.race([reply, new Promise((resolve) => setTimeout(resolve, waitMs, 'nothing'))]);
 }

@@ -8,7 +8,7 @@ import { entriesOf, JournaledNode } from '../journaled';
 import { TestNode } from '../nodes';
 import { endAll, StoredNode } from '../persistence/stored-node';
 import { follow, OwnPeer, stopAll, stopLater, untilEqual } from '../replicas';
-import { clientOf, within } from './held-script';
+import { clientOf } from './held-script';
 
 const SET = "return redis.call('SET', 'k', 'v')";
 const counter = (name: string): string =>
@@ -58,14 +58,15 @@ test('keys are evicted before scripts', async () => {
 });
 
 test('a pause of writes holds the scripts that may write', async () => {
-  const { node } = new TestNode();
+  const testNode = new TestNode();
+  const { node } = testNode;
   const say = clientOf(node);
   await say('CLIENT', 'PAUSE', '100000', 'WRITE');
   expect([await say('EVAL_RO', 'return 1', '0'), await say('EVAL', '#!lua flags=no-writes\nreturn 2', '0')]).toEqual([
     1, 2,
   ]);
   const reply = say('EVAL', 'return 3', '0');
-  expect(await within(20, reply)).toBe('nothing');
+  expect(await Promise.race([reply, testNode.settle().then(() => 'nothing')])).toBe('nothing');
   node.unpause();
   expect(await reply).toBe(3);
 });

@@ -159,7 +159,7 @@ describe('replicas', () => {
     const read = replica.caller('EVAL_RO', `${WAIT} return redis.call('EXISTS', 'a', 'b')`, '0');
     await suspended(replica.node);
     const reply = master.caller('EVAL', script, '0');
-    await within(50, reply);
+    if (script === TWO_WRITES) await suspended(master.node);
     release(master.node);
     expect(await within(200, reply)).toBe('nothing');
     release(replica.node);
