@@ -1,13 +1,12 @@
 /**
- * Capabilities: what a peer of any version can do. Code asks for a capability by name, and never guesses an age.
+ * Capabilities: what the config servers can do together. That is the *level* of the cluster, because all of them must apply
+ * one log in the same way. Code asks for a capability by name, and never guesses an age.
  *
- * A data node lists its capabilities in INFO, and a proxy or mirror in each renewal of its lease. The config servers have
- * theirs together, as the *level* of the cluster, because all of them must apply one log in the same way. Unknown names
- * are ignored. What 0.5.0 has needs no question, because older daemons are refused (oldest-release.ts).
+ * What 0.6.0 has needs no question, because older daemons are refused (oldest-release.ts).
  */
 import type { MemberParts } from './groups';
 
-/** The level from which the config servers have each capability. Those up to 4 are for the replay of stored logs. */
+/** The level from which the config servers have each capability. Those up to 5 are for the replay of stored logs. */
 export const CAPABILITY_LEVELS = {
   /** The view has the id and settings of the cluster, and the ids of its nodes. */
   identity: 1,
@@ -22,22 +21,9 @@ export const CAPABILITY_LEVELS = {
   topology: 3,
   /** Without `cluster-clients` too, the view has the topology of a group whose members announce direct ports. */
   'direct-ports': 4,
-  /** The state says which replicas confirm the writes of a master. */
-  confirmers: 5,
-  /** Mass deletions are events. */
-  deletions: 5,
-  /** The leader alone judges the name of a setting, before it proposes it. COMMON SET has the option REPLACES. */
+  /** The leader alone judges the name of a setting, before it proposes it. */
   scopes: 5,
 } as const;
-
-/** Config servers of 0.5.0 ask for these words, so they are still sent. */
-const OF_ALL_SERVERS =
-  'homes group-lease durable-moves numbered-commands routed-views sync-report member-info cluster-clients';
-export const FOLLOWER_CAPABILITIES = ['homes', 'dual-write-options'] as const;
-
-/** What data nodes of 0.5.0 lack. With `confirmers`, the node knows `write-quorum auto`. */
-const OF_NEWER_SERVERS = ['confirmers'] as const;
-export const SERVER_CAPABILITIES = [...OF_ALL_SERVERS.split(' '), ...OF_NEWER_SERVERS];
 
 /** Whether all config servers have this capability, by their state or by one of their views. */
 export function clusterCan(
@@ -50,14 +36,6 @@ export function clusterCan(
 /** The level of a view that names none. */
 export function impliedLevel(clusterId: string): number {
   return clusterId === '' ? 0 : 1;
-}
-
-/** Whether a data node has this capability, by its INFO. A stock server has none. */
-export function serverCan(
-  { capabilities = [] }: { readonly capabilities?: readonly string[] | undefined },
-  capability: (typeof OF_NEWER_SERVERS)[number],
-): boolean {
-  return capabilities.includes(capability);
 }
 
 /** Whether a member is known to be a cache-server. It gets its node id with its first answer, and a stock server has none. */

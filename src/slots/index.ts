@@ -1,12 +1,5 @@
-export {
-  CAPABILITY_LEVELS,
-  clusterCan,
-  FOLLOWER_CAPABILITIES,
-  isCacheServer,
-  SERVER_CAPABILITIES,
-  serverCan,
-} from './capabilities';
-export { isOutdatedVersion, isOutdatedView, OLDEST_LEVEL, TOO_OLD } from './oldest-release';
+export { CAPABILITY_LEVELS, clusterCan, isCacheServer } from './capabilities';
+export { isOutdatedVersion, isOutdatedView, OLDEST_LEVEL, OLDEST_VERSION, TOO_OLD } from './oldest-release';
 export { CLUSTER_SLOT_COUNT, CLUSTER_SLOTS_PER_SLOT, clusterSlotOf, slotContaining } from './cluster-slot';
 export { crc32 } from './crc32';
 export { hashedPartOf, SLOT_COUNT, slotOf, type SlotId } from './slot-of';

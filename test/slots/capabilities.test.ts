@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { clusterCan, ClusterView, serverCan } from '../../src/slots';
+import { clusterCan, ClusterView, isOutdatedVersion } from '../../src/slots';
 
 test('a view of a released version has the level that its id implies, and keeps its text', () => {
   const named = ClusterView.empty.with({ cluster: 'abc' });
@@ -9,7 +9,7 @@ test('a view of a released version has the level that its id implies, and keeps 
   expect(clusterCan(ClusterView.parse(JSON.stringify(named.with({ level: 2 }))), 'in-sync')).toBe(true);
 });
 
-test('a data node has what it lists', () => {
-  expect([serverCan({}, 'confirmers'), serverCan({ capabilities: ['homes'] }, 'confirmers')]).toEqual([false, false]);
-  expect(serverCan({ capabilities: ['confirmers', 'of-a-later-version'] }, 'confirmers')).toBe(true);
+test('versions are compared by their numbers', () => {
+  const versions = ['0.1.0', '0.5.0', '0.5.12', '0.6.0', '0.6.1', '0.7.0-rc.1', '0.10.0', '1.0.0', ''];
+  expect(versions.filter(isOutdatedVersion)).toEqual(['0.1.0', '0.5.0', '0.5.12']);
 });

@@ -173,7 +173,7 @@ export class ControlPlane implements ControlHost {
       'Config servers',
     );
     this.parts = controlParts(this);
-    this.proxyWatch = new ProxyWatch(this, this.parts.leases, (runId) => this.reports.ofProxy(runId));
+    this.proxyWatch = new ProxyWatch(this, this.parts.leases);
     this.readiness = new Readiness(this, this.forwarder);
     this.reports = new Reports(this, ports.ownFacts);
     this.allParts = [...this.parts.all, this.levelKeeper, this.readiness, this.proxyWatch, this.forming, this.reports];
@@ -414,6 +414,7 @@ export class ControlPlane implements ControlHost {
       settingFault: (memberId) => parts.common.faultOf(memberId),
       settingLack: (memberId, entry) => parts.common.lackOf(memberId, entry),
       levelObstacles: () => this.levelKeeper.obstacles,
+      proxyRelease: (runId) => this.proxyWatch.releaseOf(runId),
       proxyProblem: (runId) => this.proxyWatch.problemOf(runId),
       health: (memberId) => parts.monitor.describe(memberId),
       lease: (runId) => parts.leases.describe(runId),

@@ -4,34 +4,37 @@
  * It removes proxies that have had no lease for ten minutes, because a proxy that was killed cannot deregister
  * itself. One that returns is told to register again.
  * It counts its own checks instead of time, so a pause of this process removes no proxy. A new leader counts anew.
- *
- * A proxy does not name its version. Up to 0.2.0 it lists no capabilities in its renewals, and up to 0.4.0 its reports
- * have no `settingsVersion`.
  */
 import type { SelfReport } from '../../parts/views';
 import { TOO_OLD } from '../../slots';
+import { printable, type Operation } from './api/config-reply';
 import type { ControlHost, ControlPart } from './control-host';
 import type { LeaseManager } from './leases/lease-manager';
 
 const CHECK_MS = 10_000;
 const MISSES_MAX = 60;
-/** A proxy that has just started reports no view either, and one of 0.5.0 no capabilities, but only for a moment. */
+/** A proxy that has just started reports no view either, but only for a moment. */
 const STARTING_RENEWALS_MAX = 10;
+/** The first reports of a proxy may have left before the request for its load has reached it. */
+const LOADLESS_REPORTS_MAX = 5;
 const FOREIGN = "It follows another cluster. If that has lost its config servers, run 'slotcache configs recover'.";
+
+type Renewal = Extract<Operation, { does: 'renew' }>;
 
 export class ProxyWatch implements ControlPart {
   /** How many checks in a row have found no lease, by run id. */
   private misses = new Map<string, number>();
   /** How many renewals in a row have named no view of this cluster, by run id. */
   private readonly viewless = new Map<string, number>();
-  /** How many renewals in a row have listed no capabilities, by run id. */
-  private readonly unlisted = new Map<string, number>();
+  /** The last renewal of each proxy, by run id. */
+  private readonly renewals = new Map<string, Renewal>();
+  /** How many reports have come with neither a version nor the load, by run id. It is null once one has had either. */
+  private readonly loadless = new Map<string, number | null>();
   private cancelCheck: (() => void) | null = null;
 
   constructor(
     private readonly host: ControlHost,
     private readonly leases: LeaseManager,
-    private readonly reportOf: (runId: string) => SelfReport | null,
   ) {}
 
   start(): void {
@@ -42,18 +45,34 @@ export class ProxyWatch implements ControlPart {
     this.cancelCheck?.();
   }
 
-  /** A proxy asks for a lease, and acts by the view with this version. */
-  renewing(runId: string, version: number, listsCapabilities: boolean): void {
-    if (listsCapabilities || version < 0) this.unlisted.delete(runId);
-    else this.unlisted.set(runId, (this.unlisted.get(runId) ?? 0) + 1);
+  /** A proxy asks for a lease, and acts by the view with the version of this renewal. */
+  renewing(renewal: Renewal): void {
+    const { runId, version } = renewal;
+    this.renewals.set(runId, renewal);
     if (version >= 0 && version <= this.host.state.view.version) this.viewless.delete(runId);
     else this.viewless.set(runId, (this.viewless.get(runId) ?? 0) + 1);
   }
 
+  /**
+   * Takes the report of a proxy, and returns whether to ask it for its load.
+   *
+   * UNTOLD VERSION: a proxy of 0.6.0 tells no version, and sends the same words as one of 0.5.0. But it reports its load
+   * when it is asked for it, and no older one does.
+   */
+  probe(runId: string, { load, version }: SelfReport): boolean {
+    const count = this.loadless.get(runId);
+    const hasPassed = count === null || version !== undefined || load !== undefined;
+    this.loadless.set(runId, hasPassed ? null : (count ?? 0) + 1);
+    return !hasPassed;
+  }
+
   isOutdated(runId: string): boolean {
-    const report = this.reportOf(runId);
-    if (report !== null) return report.settingsVersion === undefined;
-    return (this.unlisted.get(runId) ?? 0) >= STARTING_RENEWALS_MAX;
+    return this.renewals.get(runId)?.isOutdated === true || (this.loadless.get(runId) ?? 0) >= LOADLESS_REPORTS_MAX;
+  }
+
+  /** The version of slotcache that a proxy has told; else ''. */
+  releaseOf(runId: string): string {
+    return printable(this.renewals.get(runId)?.release ?? '');
   }
 
   /** What is wrong with a proxy; '' if nothing is known. */
@@ -66,8 +85,8 @@ export class ProxyWatch implements ControlPart {
     const { host, misses: before } = this;
     this.misses = new Map();
     const runs = new Set(Array.from(host.state.proxies.values(), ({ runId }) => runId));
-    for (const counts of [this.viewless, this.unlisted]) {
-      for (const runId of counts.keys()) if (!runs.has(runId)) counts.delete(runId);
+    for (const byRun of [this.viewless, this.renewals, this.loadless]) {
+      for (const runId of byRun.keys()) if (!runs.has(runId)) byRun.delete(runId);
     }
     if (!host.isLeader) return;
     for (const { address, runId } of host.state.proxies.values()) {

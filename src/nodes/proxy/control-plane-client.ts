@@ -44,7 +44,6 @@ export interface ControlPlaneHost {
   readonly fence: { readonly isNeeded: boolean };
   readonly workers: { readonly number: number };
   readonly external: { readonly report: string | null };
-  readonly heldSlots: { readonly report: string | null };
   /** The addresses on which the proxy listens. */
   readonly addresses: readonly Address[];
   /** The version of the newest view; −1 for none. */
@@ -264,7 +263,7 @@ export class ControlPlaneClient implements ViewFollower {
   }
 
   report(): string | null {
-    return this.host.external.report ?? this.host.heldSlots.report;
+    return this.host.external.report;
   }
 
   /** Must be called when the address or the zone has changed. */

@@ -10,7 +10,6 @@
  */
 import { isFailpointOn } from '../../base';
 import type { ClusterView, SlotMove } from '../../slots';
-import { HOLDS_SLOTS } from '../../parts/views';
 import type { ProxyNode } from './proxy-node';
 import type { Backend } from './servers/backend';
 
@@ -36,11 +35,6 @@ export class HeldSlots {
   private marks = new Map<Backend, number>();
 
   constructor(private readonly node: ProxyNode) {}
-
-  /** Config servers of 0.5.0 move no slots until each proxy has said that it can hold them. */
-  get report(): string | null {
-    return this.node.router.view.moves.length > 0 ? HOLDS_SLOTS : null;
-  }
 
   get isSettled(): boolean {
     const { groups, hold, marks, node } = this;

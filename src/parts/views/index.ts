@@ -47,7 +47,6 @@ export {
 export {
   EXPORT_REPORT,
   LEFTOVERS_REPORT,
-  HOLDS_SLOTS,
   MIRROR_REPORT,
   printable,
   printableUpTo,
@@ -61,6 +60,7 @@ export {
   type WritersReport,
   reachableReport,
   type Verification,
+  VERSION_PREFIX,
 } from './reports';
 export {
   connectAsSet,

@@ -16,8 +16,11 @@ const COUNT = v.pipe(
 const INTEGER = v.pipe(v.number(), v.safeInteger());
 const SHOWN = v.pipe(v.string(), v.transform(printable));
 
-/** While its view has a move, a proxy says in each renewal that it can hold slots back. Older proxies do not. */
-export const HOLDS_SLOTS = 'holds-slots';
+/**
+ * A proxy or mirror tells its version in each renewal, as in `CAPA version=0.7.0`. It has no option of its own, because a
+ * config server of 0.6.0 refuses unknown options, and demands CAPA with any names.
+ */
+export const VERSION_PREFIX = 'version=';
 /**
  * The client name of the connection on which a config server watches a data node. A node that runs a long script
  * answers this client early, because the config server would take silence for a failure.
@@ -183,7 +186,7 @@ export const MIRROR_REPORT = v.object({
 /** The report of a proxy whose connection to the external server works. Any other text is the reason why not. */
 const EXTERNAL_REACHABLE = 'reachable';
 
-/** The same for this dual write. An older proxy ignores some of its fields, so its report must not count then. */
+/** The same for this dual write. A leader of 0.6.0 expects exactly this text. */
 export function reachableReport({ access, kind }: DualWrite): string {
   return access === undefined && kind === undefined ? EXTERNAL_REACHABLE : `${EXTERNAL_REACHABLE} ${kind ?? 'single'}`;
 }

@@ -3,7 +3,7 @@
  * facts in its INFO. The leader turns both into the findings of STATUS.
  */
 import * as v from 'valibot';
-import { jsonOrNull, objectOf, type Parsed } from '../../base';
+import { jsonOrNull, objectOf, VERSION, type Parsed } from '../../base';
 import type { Listeners } from '../../net';
 import { printable, timeText } from '../documents';
 import type { Sample } from '../prometheus';
@@ -42,6 +42,8 @@ const MACHINE_REPORT = v.object({
 
 export type SelfReport = Parsed<typeof SELF_REPORT>;
 const SELF_REPORT = v.object({
+  /** Its version of slotcache. A daemon of 0.6.0 does not tell it. */
+  version: v.exactOptional(TEXT),
   /** The data nodes that it has been unable to use for a while, each with the last error. */
   unreachable: v.array(v.object({ id: TEXT, reason: TEXT })),
   /** The last error that its clients keep getting; else ''. */
@@ -52,8 +54,6 @@ const SELF_REPORT = v.object({
   certificateEnd: TEXT,
   /** The load of a proxy's clients, only while the leader asks for it; see parts/sessions/load-report.ts. */
   load: v.exactOptional(v.string()),
-  /** It is always empty. A leader of version 0.5.0 refuses a report without it. */
-  hotKeys: v.exactOptional(v.array(v.object({}))),
   settingFault: v.exactOptional(SETTING_FAULT),
   /** The version of the newest setting of the cluster that a proxy has applied or refused. */
   settingsVersion: v.exactOptional(v.number()),
@@ -65,11 +65,11 @@ const SELF_REPORT = v.object({
 });
 
 export const NOTHING_TO_REPORT: SelfReport = {
+  version: VERSION,
   unreachable: [],
   clientError: '',
   refusal: '',
   certificateEnd: '',
-  hotKeys: [],
 };
 
 /** The bits of the leader's answer. `isOutdone`: this proxy cannot reach masters that are at work, and should get no clients. */

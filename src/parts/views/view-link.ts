@@ -28,14 +28,15 @@
  *
  * Config servers of another cluster, such as those that have lost their disks, count as absent. Their versions cannot be
  * compared with those of the follower, so it gets none of their views and answers, and reports no version to them.
- * Config servers that are too old count as absent too: their first view ends the connection, before any answer counts.
+ * Config servers that are too old count as absent too: their reply to HELLO ends the connection, before any view arrives.
  */
-import { backOffMs, everyUnlessCalm, isFailpointOn, jitterMs, type World } from '../../base';
+import { backOffMs, everyUnlessCalm, isFailpointOn, jitterMs, VERSION, type World } from '../../base';
 import { addressText, networkOf, rememberNames, type Address, type ReplyHandler } from '../../net';
 import type { PushReply, Reply } from '../../resp';
-import { ClusterView, FOLLOWER_CAPABILITIES, isOutdatedView, TOO_OLD } from '../../slots';
+import { ClusterView, isOutdatedVersion, TOO_OLD } from '../../slots';
 import { ConfigConnection, type Connect, type Words } from './config-connection';
 import { clusterIn } from './lease-answer';
+import { VERSION_PREFIX } from './reports';
 
 const TICK_MS = 50;
 const RENEW_EVERY_MS = 100;
@@ -265,7 +266,7 @@ export class ViewLink {
   private dial(): void {
     const connection = new ConfigConnection(this.servers[this.next], {
       opened: () => this.greet(connection),
-      pushed: (message) => this.pushed(connection, message),
+      pushed: (message) => this.pushed(message),
       lost: (error) => this.switchServer(connection, error.message),
     });
     this.connection = connection;
@@ -289,7 +290,11 @@ export class ViewLink {
     this.isConnected = true;
     this.openingTicks = this.silentTicks;
     this.silentTicks = 0;
-    connection.send(['HELLO', 3, ...(password === '' ? [] : ['AUTH', 'default', password])], mustSucceed);
+    connection.send(['HELLO', 3, ...(password === '' ? [] : ['AUTH', 'default', password])], (answer) => {
+      mustSucceed(answer);
+      const version = answer instanceof Map ? String(answer.get('version')) : '';
+      if (isOutdatedVersion(version)) this.switchServer(connection, `it ${TOO_OLD}`);
+    });
     connection.send(['VIEW', 'SUBSCRIBE', follower.knownVersion()], (answer) => {
       mustSucceed(answer);
       if (!(answer instanceof Error))
@@ -427,7 +432,7 @@ export class ViewLink {
     const report = follower.report?.() ?? null;
     const words = ['LEASE', 'RENEW', follower.kind, follower.runId, this.foreignCluster === '' ? this.inForce : -1];
     if (report !== null) words.push('REPORT', report);
-    if (follower.kind !== 'SERVER') words.push('CAPA', FOLLOWER_CAPABILITIES.join(' '));
+    if (follower.kind !== 'SERVER') words.push('CAPA', VERSION_PREFIX + VERSION);
     const sentTicks = this.ticks;
     const number = ++this.sentRenewal;
     connection.send(words, (answer) => {
@@ -489,11 +494,10 @@ export class ViewLink {
     this.world.log(isRepeated ? 'verbose' : 'warning', `Config server ${addressText(address)}: ${reason}`);
   }
 
-  private pushed(connection: ConfigConnection, { values }: PushReply): void {
+  private pushed({ values }: PushReply): void {
     if (values[0] !== 'view') return;
     try {
       const view = ClusterView.parse(values[2]);
-      if (isOutdatedView(view)) return this.switchServer(connection, `its cluster ${TOO_OLD}`);
       const identified = view.groups.flatMap(({ members }) => members.filter(({ node }) => node !== undefined));
       rememberNames(networkOf(this.world), [...this.servers, ...identified]);
       const own = this.follower.knownCluster?.() ?? '';

@@ -6,6 +6,7 @@
  */
 import { createHash, randomBytes } from 'node:crypto';
 import { assert, CacheError, pause, readJson, type World, withoutCredentials } from '../../base';
+import { isOutdatedVersion, TOO_OLD } from '../../slots';
 import { AdminRefusal, type AdminClient } from './admin-client';
 import type { ClusterCopies } from './cluster-copies';
 import {
@@ -128,6 +129,7 @@ export class AdminLink {
     });
     if (text === null) return;
     const answer = readJson(POLL_ANSWER, text, 'the answer');
+    if (isOutdatedVersion(answer.version ?? '')) throw new Error(`the admin ${TOO_OLD}`);
     if (this.outage !== null) log('notice', 'The admin answers again');
     this.outage = null;
     this.answeredMs = clock.monotonicMs();

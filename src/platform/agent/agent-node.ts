@@ -176,15 +176,12 @@ export class AgentNode extends EventEmitter {
   private report(): HostReport {
     const { address, haproxy } = this.installation;
     const nodes = [...this.nodes.byId.values()].map(({ status }) => withResidentBytes(status));
-    const releases = this.installation.releases();
     return {
       address,
       port: this.addresses[0].port,
       version: VERSION,
-      releases,
-      tlsReleases: ['', ...releases],
+      releases: this.installation.releases(),
       hasHaproxy: haproxy !== null,
-      runsMirrors: true,
       isSimulated: this.settings.values['capacity-memory'] > 0,
       ...this.gauge.usage(nodes.map(({ pid }) => pid).filter((pid) => pid !== 0)),
       nodes,

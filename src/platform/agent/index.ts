@@ -14,11 +14,9 @@ export { AgentNode } from './agent-node';
 export {
   AGENT_PATHS,
   clusterOfNode,
-  isSupported,
   JOIN,
   NAME,
   NAME_PATTERN,
-  OLDEST_VERSION,
   NODE_KINDS,
   OUTCOME,
   POLL,

@@ -3,11 +3,12 @@
  */
 import { join } from 'node:path';
 import { CacheError, replaceFile, type World } from '../../base';
+import { isOutdatedVersion, OLDEST_VERSION } from '../../slots';
 import { balancerCommand, syncBackends } from './balancers/balancers';
 import type { BalancerNode } from './balancers/engine';
 import { configurationText } from './node-settings';
 import { writeTlsFiles } from './node-tls';
-import { isSupported, OLDEST_VERSION, type NodeSpec } from './protocol';
+import type { NodeSpec } from './protocol';
 import { readEnd } from './state-files';
 
 export interface Programs {
@@ -43,7 +44,7 @@ export class Installation {
         const { version } = JSON.parse(String(readEnd(files, join(programs, '../../package.json')))) as {
           version: string;
         };
-        return isSupported(version) && files.size(join(programs, 'cache-server.js')) !== null;
+        return !isOutdatedVersion(version) && files.size(join(programs, 'cache-server.js')) !== null;
       } catch {
         return false;
       }

@@ -33,13 +33,6 @@ const COUNTER = v.pipe(AMOUNT, v.safeInteger());
 /** A later time cannot be shown as a date. */
 const TIME_MS_MAX = 8e15;
 
-/** The oldest version that an agent or an installed release may have. */
-export const OLDEST_VERSION = '0.5.0';
-
-export function isSupported(version: string): boolean {
-  return version.localeCompare(OLDEST_VERSION, 'en', { numeric: true }) >= 0;
-}
-
 export const NODE_KINDS = ['config', 'server', 'proxy', 'balancer', 'mirror'] as const;
 export type NodeKind = (typeof NODE_KINDS)[number];
 
@@ -185,8 +178,7 @@ const NODE_STATUS = v.object({
   residentBytes: AMOUNT,
 });
 
-/** Only an admin of 0.5.0 reads the two further fields. For the first, an agent of 0.5.0 needs `managedTls` in our package.json. */
-export type HostReport = Parsed<typeof HOST_REPORT> & Readonly<{ tlsReleases?: readonly string[]; runsMirrors?: true }>;
+export type HostReport = Parsed<typeof HOST_REPORT>;
 const HOST_REPORT = v.object({
   /** Where the nodes listen, and the agent's own HTTP port there. */
   address: v.pipe(
@@ -242,6 +234,8 @@ export const POLL = v.object({
 
 export type PollAnswer = Parsed<typeof POLL_ANSWER>;
 export const POLL_ANSWER = v.object({
+  /** The admin's version of slotcache. An admin of 0.6.0 does not tell it. */
+  version: v.exactOptional(TEXT),
   /** The epoch grows with each start of the admin. The agent refuses commands of any but the highest that it has seen. */
   epoch: v.pipe(v.number(), v.safeInteger()),
   host: HOST_IDENTITY,

@@ -5,6 +5,7 @@
  * disagree, neither knows which is wrong. So a machine gives up only if more of the others contradict it than agree with it.
  * A machine that has a record is never stopped by a new one. Once a cluster runs, `--peers` only says where to find it.
  */
+import { isOutdatedVersion, TOO_OLD } from '../../slots';
 import type { Card, NoCard } from './cards';
 import { acceptedOf, fingerprintOf, type Keys } from './credentials';
 import type { MachineRecord } from './record';
@@ -25,13 +26,8 @@ export function firstKeysOf({ key, record }: Site): Keys {
 export function admit(site: Site, cards: readonly Card[], missing: readonly NoCard[]): MachineRecord | string {
   const twin = whyClone(site, cards);
   if (twin !== null) refuse(twin);
-  // Cards have the time since 0.5.0.
-  const older = cards.filter(({ wallMs }) => wallMs === undefined);
-  if (2 * older.length > cards.length)
-    refuse(
-      `the machine ${older[0].host} runs a version older than 0.5.0. Upgrade all machines to 0.5.0 first, ` +
-        'or stop them all, and start them with this version',
-    );
+  const older = cards.filter(({ version = '' }) => isOutdatedVersion(version));
+  if (2 * older.length > cards.length) refuse(`the machine ${older[0].host} ${TOO_OLD}`);
   return site.record === null ? admitNew(site, cards, missing) : admitKnown(site, site.record, cards);
 }
 

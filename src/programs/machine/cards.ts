@@ -9,15 +9,18 @@ import { randomUUID, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
 import { Agent, createServer, type Server } from 'node:https';
 import * as v from 'valibot';
-import { FLAG, KIB, objectOf, readJson, type Parsed } from '../../base';
+import { FLAG, jsonOrNull, KIB, objectOf, readJson, type Parsed } from '../../base';
 import { httpRequest, lookUpAny, rememberName } from '../../net';
 import type { ConfigSeat } from '../../operations/machines/layout';
+import { infoField } from '../../parts/metrics';
 import type { NodeTls } from '../../platform/agent';
 import { RELAY_HEADER } from '../ctl/machine-login';
 import { acceptedOf, cardTokenOf, tlsOf, type Keys } from './credentials';
 
 export type Card = Parsed<typeof CARD>;
 const CARD = v.object({
+  /** Its version of slotcache. A machine of 0.6.0 does not tell it; see `Cards.withVersions`. */
+  version: v.exactOptional(v.string()),
   host: v.string(),
   zone: v.string(),
   /** The memory for all its data nodes, and the groups for which it runs one. */
@@ -32,7 +35,6 @@ const CARD = v.object({
   /** These four are those of its record. */
   generation: v.exactOptional(v.number(), 0),
   overruled: v.exactOptional(v.array(v.number()), []),
-  fitsWorkers: FLAG,
   crossCertificates: v.exactOptional(v.array(v.string()), []),
   /** Whether it refuses to follow a later generation. */
   holdsOut: FLAG,
@@ -52,6 +54,9 @@ const CARD = v.object({
    */
   backup: v.exactOptional(v.object({ lastMs: v.number(), failedAtMs: v.number(), isTaking: FLAG })),
 });
+
+/** The answer to a command that a machine has passed on to its proxy. */
+const RELAYED = v.object({ reply: v.string() });
 
 /** A machine that has given no card. `isForeign`: it has answered, but with other credentials or under another name. */
 export interface NoCard {
@@ -133,6 +138,24 @@ export class Cards {
     };
   }
 
+  /**
+   * Returns the cards, with a version in each for which one can be found.
+   *
+   * UNTOLD VERSION: the card of 0.6.0 has no version, and the same fields as that of 0.5.0. So such a machine is asked for
+   * the INFO of its proxy. If that does not answer, the machine passes.
+   */
+  withVersions(cards: readonly Card[]): Promise<Card[]> {
+    const withVersion = async (card: Card): Promise<Card> => {
+      if (card.version !== undefined) return card;
+      const answer = await this.request(card.host, { [RELAY_HEADER]: 'INFO slotcache' }, CHECK_MS_MAX).catch(
+        () => null,
+      );
+      const version = infoField(jsonOrNull(RELAYED, answer?.body ?? '')?.reply ?? '', 'slotcache_version');
+      return version === null ? card : { ...card, version };
+    };
+    return Promise.all(cards.map(withVersion));
+  }
+
   /** A caller with an unknown run has restarted, or is a clone. The machine at its name decides that. */
   private async seesTwin(host: string | undefined, run: unknown): Promise<boolean> {
     if (host === undefined || typeof run !== 'string' || this.runs.get(host) === run) return false;
@@ -144,17 +167,8 @@ export class Cards {
   private async ask(host: string, isCheck = false): Promise<Card | NoCard> {
     rememberName(host);
     try {
-      const { body, status } = await httpRequest(new URL(`https://${host}:${this.port}`), {
-        agent: this.agent,
-        ca: this.tls.authorities,
-        headers: {
-          authorization: acceptedOf(this.keys).map(cardTokenOf).join(' '),
-          from: this.host,
-          ...(!isCheck && { [RUN_HEADER]: this.run }),
-        },
-        signal: AbortSignal.timeout(isCheck ? CHECK_MS_MAX : ANSWER_MS_MAX),
-        bytesMax: CARD_BYTES_MAX,
-      });
+      const headers = { from: this.host, ...(!isCheck && { [RUN_HEADER]: this.run }) };
+      const { body, status } = await this.request(host, headers, isCheck ? CHECK_MS_MAX : ANSWER_MS_MAX);
       if (status === 403) return { host, isForeign: true, reason: OTHER_SECRET };
       // The certificate does not tell which machine answers, because it has the names of the peers too.
       const card = readJson(CARD, body, 'its answer');
@@ -167,6 +181,16 @@ export class Cards {
       if (/^UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)/.test(code)) return { host, isForeign: true, reason: OTHER_SECRET };
       return { host, isForeign: false, reason: `does not answer at port ${this.port} (${code || message})` };
     }
+  }
+
+  private async request(host: string, headers: Record<string, string>, limitMs: number) {
+    return httpRequest(new URL(`https://${host}:${this.port}`), {
+      agent: this.agent,
+      ca: this.tls.authorities,
+      headers: { authorization: acceptedOf(this.keys).map(cardTokenOf).join(' '), ...headers },
+      signal: AbortSignal.timeout(limitMs),
+      bytesMax: CARD_BYTES_MAX,
+    });
   }
 
   private admits(header: string): boolean {

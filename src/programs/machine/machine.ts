@@ -152,7 +152,7 @@ export class Machine {
     const { cards, site, world } = this;
     for (let looks = 0; !this.ended.signal.aborted; looks++) {
       const found = await cards.read(this.knownHosts);
-      const outcome = admit(site, found.cards, found.missing);
+      const outcome = admit(site, await cards.withVersions(found.cards), found.missing);
       if (looks === 0)
         await cards.serve(
           site.bind,
@@ -183,14 +183,13 @@ export class Machine {
     const { site, stored: record } = this;
     const { cluster = '', configs = [], peers = site.options.peers } = record ?? {};
     return {
+      version: VERSION,
       host: site.host,
       zone: site.zone,
       peers,
       generation: record?.generation ?? 0,
       overruled: record?.overruled ?? [],
       holdsOut: record !== null && this.recovery.split.holdsOut(record),
-      // A machine of 0.5.0 that joins gives its proxy workers only if it reads this.
-      fitsWorkers: true,
       crossCertificates: record?.crossCertificates ?? [],
       founding: foundingOf(site),
       cluster,

@@ -162,9 +162,10 @@ function checkOnlyOwnFiles({ dir, 'secret-file': secretFile }: MachineOptions): 
 async function checkPeers(site: Site): Promise<void> {
   const cards = new Cards(site.host, site.ports.card, firstKeysOf(site));
   const found = await cards.read(site.options.peers);
+  const known = await cards.withVersions(found.cards);
   cards.close();
   // The service may be running, and then the others take this process for its twin. A clone is refused when it starts.
-  const others = found.cards.map((card) => ({ ...card, seesTwin: false }));
+  const others = known.map((card) => ({ ...card, seesTwin: false }));
   admit(site, others, found.missing);
 }
 

@@ -2,6 +2,7 @@
  * Several config servers together: which one answers, what survives the loss of a leader, and which servers may join.
  */
 import { afterEach, describe, expect, test } from 'vitest';
+import { VERSION } from '../../../src/base';
 import { setFailpoint } from '../../../src/base/failpoints';
 import { ConfigState } from '../../../src/nodes/config';
 import { DEFAULT_CLUSTER_SETTINGS } from '../../../src/nodes/config/state/cluster-settings';
@@ -52,6 +53,7 @@ describe('three config servers', () => {
         'peer-address': `10.0.0.${id}:16390`,
         zone: `z${id}`,
         health: 'up',
+        release: VERSION,
       })),
     );
   });
@@ -170,34 +172,6 @@ describe('the level', () => {
     expect(cluster.leader().state).toMatchObject({
       level: LEVEL,
       settings: { 'down-after-ms': 3000, 'lease-ms': 800 },
-    });
-  });
-
-  test('waits for older servers and for one that is down, and keeps what an operator has set', () => {
-    const cluster = new PlaneCluster([1, 2, 3]);
-    const old = withOldServers(cluster, 1, 2, 3);
-    const { id, raft } = cluster.leader();
-    cluster.time.run(1000);
-    const { commit } = raft;
-    let refusal: unknown = null;
-    cluster.plane(id).propose({ does: 'note-confirmers' } as never, '', (outcome) => (refusal = outcome));
-    expect(refusal).toMatchObject({ message: expect.stringContaining('older version (upgrade it)') });
-    expect(raft.commit).toBe(commit);
-    cluster.ask(id, 'SET down-after-ms 1000');
-    cluster.kill(id);
-    old.clear();
-    cluster.time.run(2000);
-    expect(statusOf(cluster, cluster.leader().id)).toMatchObject({
-      level: 4,
-      'level-waits-for': [expect.stringContaining(`${id} does not answer`)],
-    });
-    cluster.start(id);
-    cluster.time.run(1000);
-    cluster.ask(id, 'SET busy-limit-ms 1');
-    cluster.time.run(100);
-    expect(cluster.plane(id).state).toMatchObject({
-      level: LEVEL,
-      settings: { 'down-after-ms': 1000, 'move-may-evict': 0 },
     });
   });
 

@@ -17,7 +17,8 @@ function cluster(sizes: number[], engine: 'slotcache' | 'redis' = 'slotcache', i
   const host = new FakeHost();
   host.voters = [1];
   host.decide({ does: 'name-cluster', clusterId: 'c'.repeat(40) });
-  host.decide({ does: 'raise-level', level: 5, settings: { 'down-after-ms': 3000 } });
+  host.decide({ does: 'set', name: 'down-after-ms', value: 3000 });
+  host.decide({ does: 'set', name: 'lease-ms', value: 800 });
   const servers = sizes.flatMap((size, i) =>
     host.group(i + 1, engine, size).map((server) => Object.assign(server, { stream: `stream-${i + 1}` })),
   );

@@ -39,8 +39,12 @@ test('asks for the short INFO only where the present connection has offered it',
     host.time.run(durationMs);
     return [...new Set(answer.mock.calls.map(([words]) => words.join(' ')).filter((text) => text.startsWith('INFO')))];
   };
-  server.fields = { capabilities: 'member-info' };
+  server.fields = { capabilities: 'member-info', version: '0.7.0' };
   expect(askedIn(1000)).toEqual(['INFO', 'INFO member']);
+  // The short INFO has no version, so that of the first one is kept.
+  server.fields = { capabilities: 'member-info' };
+  expect(askedIn(1000)).toEqual(['INFO member']);
+  expect(host.monitor.describe(MASTER).release).toBe('0.7.0');
   server.health = 'gone';
   host.time.run(200);
   Object.assign(server, { health: 'well', fields: {} });

@@ -3,7 +3,7 @@
  * (promises F1 and F2).
  */
 import { expect, test } from 'vitest';
-import { FOLLOWER_CAPABILITIES } from '../../../src/slots';
+import { VERSION } from '../../../src/base';
 import { LOWER, FakeCluster, withFailpoint, type FakeGroup } from './fake-cluster';
 
 /** Unlike a read, it is not sent again. */
@@ -21,7 +21,7 @@ test('the proxy registers, renews ten times a second, and deregisters', async ()
   const before = config.heard.length;
   cluster.pass(1000);
   expect(config.heard.slice(before)).toEqual(
-    Array.from({ length: 10 }, () => `LEASE RENEW PROXY ${proxy.runId} -1 CAPA ${FOLLOWER_CAPABILITIES.join(' ')}`),
+    Array.from({ length: 10 }, () => `LEASE RENEW PROXY ${proxy.runId} -1 CAPA version=${VERSION}`),
   );
   const stopped = proxy.stop();
   cluster.pass(10);

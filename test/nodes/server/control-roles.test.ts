@@ -52,7 +52,7 @@ test('INFO MEMBER has every field of INFO that a config server reads', async () 
   const compare = async (): Promise<void> => {
     const [short, whole] = (await Promise.all([node.ask('INFO member'), node.ask('INFO')])).map(String);
     const varying = { renewedMsAgo: expect.any(Number), clock: { wallMs: expect.any(Number), correctionMs: 0 } };
-    expect(readInfo(short)).toEqual({ ...readInfo(whole), ...varying });
+    expect(readInfo(short)).toEqual({ ...readInfo(whole), ...varying, release: '' });
     const lookups = vi.spyOn(Map.prototype, 'get');
     readInfo(whole);
     const [found] = lookups.mock.contexts as Map<string, string>[];

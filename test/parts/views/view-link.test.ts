@@ -3,12 +3,13 @@
  */
 import { expect, test } from 'vitest';
 import type { Reply } from '../../../src/resp';
-import { FOLLOWER_CAPABILITIES, type ClusterView } from '../../../src/slots';
+import { VERSION } from '../../../src/base';
+import type { ClusterView } from '../../../src/slots';
 import { Lease, ViewLink, type ViewFollower, type Words } from '../../../src/parts/views';
 import { fakeConfigServers, VirtualTime, type FakeServer } from './virtual';
 
 const LEASE_MS = 800;
-const CAPA = `CAPA ${FOLLOWER_CAPABILITIES.join(' ')}`;
+const CAPA = `CAPA version=${VERSION}`;
 
 class FakeFollower implements ViewFollower {
   readonly kind = 'PROXY';
@@ -330,11 +331,18 @@ test('it leaves a config server whose views stay behind those of the leader', ()
   expect(setup.linked).not.toBe(first);
 });
 
-test('config servers that are older than 0.5.0 give it no view, and it says why', () => {
+test('config servers that are older than 0.6.0 give it no lease, and it says why', () => {
+  const setup = new TestSetup();
+  for (const server of setup.servers) server.version = '0.5.0';
+  setup.start();
+  setup.time.pass(500);
+  expect(setup.follower.answers).toEqual([]);
+  expect(setup.link.lastFailure).toContain('older than 0.6.0: upgrade the cluster to 0.6.0 first');
+});
+
+test('it follows a config server of 0.6.0 whose cluster still has the level 4', () => {
   const setup = new TestSetup().start();
-  const groups = [{ id: 1, epoch: 1, members: [] }];
-  setup.linked.sessions[0].push(1, { level: 3, groups });
+  setup.linked.sessions[0].push(1, { level: 4, groups: [{ id: 1, epoch: 1, members: [] }] });
   setup.time.pass(2);
-  expect([setup.follower.views, setup.link.connectedTo]).toEqual([[], null]);
-  expect(setup.link.lastFailure).toContain('older than 0.5.0: upgrade the cluster to 0.5.0 first');
+  expect([setup.follower.views.length, setup.link.lastFailure]).toEqual([1, '']);
 });

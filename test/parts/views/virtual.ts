@@ -106,6 +106,7 @@ export class FakeServer {
   delayMs = 1;
   /** How much longer the reply to a renewal takes. Later replies wait for it. */
   replyDelayMs = 0;
+  version = '0.6.0';
   readonly heard: string[] = [];
   readonly sessions: FakeSession[] = [];
   /** The reply to renewals. The replies to other commands are fixed. */
@@ -118,7 +119,7 @@ export class FakeServer {
 
   answer(words: readonly string[]): string | null {
     const [name, verb] = words;
-    if (name === 'HELLO') return '%1\r\n+proto\r\n:3\r\n';
+    if (name === 'HELLO') return `%2\r\n+proto\r\n:3\r\n+version\r\n+${this.version}\r\n`;
     if (name === 'VIEW') return verb === 'ACK' ? null : '+OK\r\n';
     if (name === 'LEASE') return this.renewal;
     return '+OK\r\n';

@@ -109,6 +109,13 @@ describeOnLinux('the link to the admin', () => {
     expect(existsSync(host.pathOf('a'))).toBe(false);
     expect(admin.poll?.auditHead).toBe('head-5');
   });
+
+  test('an admin that tells a version older than 0.6.0 is not followed', async () => {
+    admin.version = '0.5.0';
+    await host.start();
+    await expect.poll(() => host.agent.stdout + host.agent.stderr, SOON).toContain('the admin is older than 0.6.0');
+    expect(admin.poll?.auditHead).toBe('');
+  });
 });
 
 describeOnLinux('commands', () => {
@@ -238,13 +245,13 @@ describeOnLinux('commands', () => {
     expect(admin.poll?.report.releases).toEqual(['9.1.0']);
   });
 
-  test('a release that is older than 0.5.0 is refused', async () => {
+  test('a release that is older than 0.6.0 is refused', async () => {
     const folder = join(host.directory, 'releases/old/node_modules/slotcache');
     mkdirSync(join(folder, 'dist/bin'), { recursive: true });
     appendFileSync(join(folder, 'dist/bin/cache-server.js'), '');
-    appendFileSync(join(folder, 'package.json'), JSON.stringify({ version: '0.4.0' }));
+    appendFileSync(join(folder, 'package.json'), JSON.stringify({ version: '0.5.0' }));
     const spec = { ...host.spec('a', 'config'), release: 'old' };
-    await expect(admin.send({ does: 'ensure', spec })).rejects.toThrow('older than 0.5.0');
+    await expect(admin.send({ does: 'ensure', spec })).rejects.toThrow('older than 0.6.0');
   });
 
   test('the log of a node is bounded', async () => {

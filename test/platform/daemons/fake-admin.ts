@@ -23,6 +23,8 @@ const HOST = { name: 'h1', zone: 'z1', business: 'shared' };
 export class FakeAdmin {
   url = '';
   epoch = 1;
+  /** An admin of 0.6.0 tells none. */
+  version: string | undefined;
   poll: PollRequest | null = null;
   token = TOKEN;
   key = '';
@@ -92,6 +94,7 @@ export class FakeAdmin {
         setTimeout(resolve, POLL_MS).unref();
       });
     }
-    return [200, { epoch: this.epoch, host: HOST, commands: unsent(), auditHead: `head-${this.epoch}`, copies: [] }];
+    const { epoch, version } = this;
+    return [200, { version, epoch, host: HOST, commands: unsent(), auditHead: `head-${epoch}`, copies: [] }];
   }
 }

@@ -70,7 +70,6 @@ function cardOf(site: Site, host: string, more: Partial<Card> = {}): Card {
     generation: 0,
     overruled: [],
     holdsOut: false,
-    fitsWorkers: true,
     wallMs: 0,
     crossCertificates: [],
     dataBytes: 1,
@@ -79,12 +78,33 @@ function cardOf(site: Site, host: string, more: Partial<Card> = {}): Card {
   return { ...card, uses: fingerprints, accepts: fingerprints, ...more };
 }
 
-test('a machine does not start while most others are older than 0.5.0', async () => {
+test('a machine does not start while most others are older than 0.6.0', async () => {
   const site = await siteOf('');
-  const [second, third] = PEERS.slice(1).map((host) => cardOf(site, host));
-  const older = (card: Card): Card => ({ ...card, wallMs: undefined }) as never;
-  expect(() => admit(site, [older(second), older(third)], [])).toThrow('Upgrade all machines to 0.5.0 first');
-  expect(() => admit(site, [older(second), third], [])).not.toThrow();
+  const admitBeside = (...others: Partial<Card>[]) => {
+    const cards = others.map((more, i) => cardOf(site, PEERS[i + 1], more));
+    return () => admit(site, cards, []);
+  };
+  expect(admitBeside({ version: '0.5.0' }, { version: '0.4.0' })).toThrow('upgrade the cluster to 0.6.0 first');
+  expect(admitBeside({ version: '0.5.0' }, { version: '0.6.0' })).not.toThrow();
+  expect(admitBeside({}, {})).not.toThrow();
+});
+
+test('the version of a machine that does not tell it is that of its proxy', async () => {
+  const card = cardOf(await siteOf(), '127.0.0.1');
+  const port = freePort();
+  const [served, asking] = ['127.0.0.1', 'b'].map((host) => new Cards(host, port, { used: KEY, other: null }));
+  onTestFinished(() => [served, asking].forEach((cards) => cards.close()));
+  let askProxy = async (words: string[]): Promise<string> =>
+    words[1] === 'slotcache' ? '# Slotcache\r\nslotcache_version:0.5.0\r\n' : '';
+  await served.serve(
+    '127.0.0.1',
+    () => card,
+    (words) => askProxy(words),
+  );
+  const told = { ...card, version: '0.7.0' };
+  expect(await asking.withVersions([card, told])).toEqual([{ ...card, version: '0.5.0' }, told]);
+  askProxy = () => Promise.reject(new Error('the proxy is down'));
+  expect(await asking.withVersions([card])).toEqual([card]);
 });
 
 test('all versions derive the same credentials from a secret', () => {

@@ -45,6 +45,8 @@ export interface ClusterStatus {
   /** The config servers that keep the level from rising. */
   readonly levelObstacles: () => readonly string[];
   readonly groupProblem: (group: number, spare?: string) => GroupProblem | null;
+  /** The version of slotcache that a proxy has told; else ''. */
+  readonly proxyRelease: (runId: string) => string;
   readonly proxyProblem: (runId: string) => string;
   readonly mirror: () => MirrorReport | null;
   readonly forming?: Pick<FormingDriver, 'initial' | 'waiting'>;
@@ -68,6 +70,7 @@ export const NO_STATUS: ClusterStatus = {
   settingLack: () => null,
   levelObstacles: () => [],
   groupProblem: () => null,
+  proxyRelease: () => '',
   proxyProblem: () => '',
   mirror: () => null,
   moves: () => null,

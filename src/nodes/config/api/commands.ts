@@ -8,8 +8,8 @@
  * Values in replies are strings, integers, null, lists, and maps. A map is a map in RESP3, and a list of alternating
  * names and values in RESP2.
  */
-import { readSelfReport } from '../../../parts/views';
-import type { ClusterView, Engine, MemberParts, Role } from '../../../slots';
+import { readSelfReport, VERSION_PREFIX } from '../../../parts/views';
+import { isOutdatedVersion, type ClusterView, type Engine, type MemberParts, type Role } from '../../../slots';
 import {
   error,
   integer,
@@ -222,7 +222,7 @@ const DECLARATIONS: Readonly<Record<string, Declaration>> = {
   },
   'LEASE RENEW': {
     usage: 'PROXY|SERVER|MIRROR run-id version [REPORT text] [HOMES] [CAPA names]',
-    does: 'Renews a lease. The reply is [lease ms, version]; for data nodes also their role. CAPA: the capabilities of a proxy or mirror, which gets no lease without them. HOMES has no effect.',
+    does: 'Renews a lease. The reply is [lease ms, version]; for data nodes also their role. CAPA: names with blanks between them, without which a proxy or mirror gets no lease; `version=X` tells its version, and others are ignored. HOMES has no effect.',
     isRead: true,
     patienceMs: LEASE_PATIENCE_MS,
     run: renewLease,
@@ -472,6 +472,8 @@ function renewLease({ args: [kind, runId, versionText], options }: Call): Config
   if (holder !== 'PROXY' && holder !== 'SERVER' && holder !== 'MIRROR')
     return error('ERR leases are for a PROXY, a SERVER or a MIRROR');
   const report = options.get('REPORT');
+  const names = options.get('CAPA')?.split(' ');
+  const release = names?.find((name) => name.startsWith(VERSION_PREFIX))?.slice(VERSION_PREFIX.length) ?? '';
   return withInteger(versionText, -1, (version) =>
     operate({
       does: 'renew',
@@ -479,7 +481,8 @@ function renewLease({ args: [kind, runId, versionText], options }: Call): Config
       runId,
       version,
       ...(report !== undefined && { report }),
-      listsCapabilities: options.has('CAPA'),
+      release,
+      isOutdated: names === undefined || isOutdatedVersion(release),
     }),
   );
 }

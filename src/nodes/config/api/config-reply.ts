@@ -50,7 +50,10 @@ export type Operation =
       readonly runId: string;
       readonly version: number;
       readonly report?: string;
-      readonly listsCapabilities: boolean;
+      /** The version of slotcache that a proxy or mirror has told; else ''. */
+      readonly release: string;
+      /** Whether a proxy or mirror has told a version that is too old, or lacks CAPA, which 0.6.0 always sends. */
+      readonly isOutdated: boolean;
     }
   | { readonly does: 'join'; readonly applicant: Applicant }
   | { readonly does: 'report'; readonly reporter: Reporter; readonly id: string; readonly report: SelfReport }

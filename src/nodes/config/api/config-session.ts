@@ -137,7 +137,7 @@ export class ConfigSession implements ConnectionHandler, Flushable, Follower {
   private offerView(): void {
     const { view } = this.node.plane.state;
     if (!this.isSubscribed || view.version <= this.sentVersion || this.connection.unsentBytes > 0) return;
-    // Its level is about to be raised, and a follower would take this config server for an older one.
+    // Its level is about to be raised, and a follower of 0.6.0 would take this config server for an older one.
     if (isOutdatedView(view)) return;
     this.sentVersion = view.version;
     this.push(viewMessage(view));

@@ -62,6 +62,7 @@ export function describeProxies(state: ConfigState, status: ClusterStatus): Repl
     zone,
     'run-id': runId,
     ...status.lease(runId),
+    release: status.proxyRelease(runId),
     problem: status.proxyProblem(runId),
   }));
 }
@@ -112,7 +113,7 @@ export function describeConfigs(
     address,
     'peer-address': peerAddress,
     zone,
-    ...(reports && { health: reports.isConnected(id) ? 'up' : 'down' }),
+    ...(reports && { health: reports.isConnected(id) ? 'up' : 'down', release: reports.ofConfig(id)?.version ?? '' }),
   }));
 }
 

@@ -179,7 +179,8 @@ export class Operations {
     answered('error' in answer ? error(answer.error) : value(answer.values));
   }
 
-  private leaseFor({ holder, listsCapabilities, report, runId, version }: Of<'renew'>): LeaseAnswer {
+  private leaseFor(renewal: Of<'renew'>): LeaseAnswer {
+    const { holder, report, runId, version } = renewal;
     const { parts, proxyWatch, state } = this.host;
     const { cluster, version: newest } = state.view;
     switch (holder) {
@@ -187,17 +188,13 @@ export class Operations {
         if (parts.monitor.isOutdatedRun(runId)) return { error: `REFUSED this data node ${TOO_OLD}` };
         return parts.leases.renewServer(runId, version);
       case 'MIRROR':
-        // A mirror of 0.5.0 lists its capabilities as soon as it has a view.
-        if (!listsCapabilities && version >= 0) return { error: `REFUSED this mirror ${TOO_OLD}` };
-        if (!listsCapabilities) return { values: [0, newest, -1, cluster] };
+        if (renewal.isOutdated) return { error: `REFUSED this mirror ${TOO_OLD}` };
         return parts.dualWrite.renewMirror(runId, version, report ?? null);
       case 'PROXY': {
-        proxyWatch.renewing(runId, version, listsCapabilities);
-        const reason = proxyWatch.isOutdated(runId) ? `this proxy ${TOO_OLD}` : '';
-        const isRefused = reason !== '' || !listsCapabilities;
+        proxyWatch.renewing(renewal);
         // A proxy that is not registered is told so first, because only then does the status show it.
-        if (isRefused && [...state.proxies.values()].some((proxy) => proxy.runId === runId))
-          return { values: writeProxyAnswer(newest, { leaseMs: 0, refusal: reason, cluster }) };
+        if (proxyWatch.isOutdated(runId) && [...state.proxies.values()].some((proxy) => proxy.runId === runId))
+          return { values: writeProxyAnswer(newest, { leaseMs: 0, refusal: `this proxy ${TOO_OLD}`, cluster }) };
         const answer = parts.dualWrite.renewProxy(runId, version, report ?? null);
         if ('values' in answer) parts.moves.proxyRenewed();
         return answer;

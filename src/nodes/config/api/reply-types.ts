@@ -59,9 +59,9 @@ export type LoadReplyRow = Readonly<{
   slow: readonly (Numbers<'at-ms' | 'duration-us'> & Texts<'command' | 'address' | 'name'>)[];
 }>;
 
-/** A row of CONFIG LIST. `health` is `up` or `down`, and is missing if there is no live status. */
+/** A row of CONFIG LIST. `health` is `up` or `down`. It and `release` are missing if there is no live status. */
 export type ConfigListRow = Texts<'address' | 'peer-address' | 'zone'> &
-  Partial<Texts<'health'>> &
+  Partial<Texts<'health' | 'release'>> &
   Readonly<{ id: number; role: 'leader' | 'voter' | 'learner' | 'outsider' }>;
 
 /** A row of GROUP LIST. */
@@ -80,6 +80,7 @@ export type NodeListRow = MemberRow &
     evicts?: 'yes';
     clock?: 'wrong';
     duty?: string;
+    release?: string;
   }>;
 
 /** A row of MACHINE LIST. `state` is '' for a host that is not listed as a machine of `slotcache node`. */
@@ -104,7 +105,7 @@ export type StrayRow = Numbers<'group' | 'keys'> & Texts<'state' | 'problem'>;
 /** A row of PROXY LIST. `id` is `host:port`, and `host:port/number` for a worker. `renewed-ms-ago` is -1 for never. */
 export type ProxyListRow = Texts<'id' | 'zone' | 'run-id'> &
   Numbers<'lease-left-ms' | 'version' | 'renewed-ms-ago'> &
-  Partial<Texts<'problem'>>;
+  Partial<Texts<'problem' | 'release'>>;
 
 /** A row of EVENTS. */
 export type EventRow = Numbers<'version' | 'at-ms'> & Texts<'by' | 'text'>;

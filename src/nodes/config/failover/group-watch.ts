@@ -18,7 +18,7 @@ import {
   type SyncGap,
   type SyncTrack,
 } from '../../../failover';
-import { clusterCan, isCacheServer, type Group } from '../../../slots';
+import { isCacheServer, type Group } from '../../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
 import { floorOf } from '../moves/records';
 import { lostRunIdOf } from '../state/records';
@@ -144,7 +144,7 @@ export class GroupWatch implements ControlPart {
     if (confirmers !== undefined) return confirmers.runIds.includes(runId);
     if (['', lostRunIdOf(id)].includes(runId) || monitor.info(id)?.report.priority === 0) return false;
     const infos = group.members.flatMap((member) => monitor.info(member.id) ?? []);
-    return clusterCan(host.state, 'confirmers') && infos.length > 0 && infos.every((info) => info.hasAutoQuorum);
+    return infos.length > 0 && infos.every((info) => info.hasAutoQuorum);
   }
 
   /** The settings of the accepted process: as it has last reported them here, or else as they are recorded. */

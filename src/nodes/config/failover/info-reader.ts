@@ -29,6 +29,8 @@ export interface NodeInfo {
   readonly report: MemberReport;
   /** The id of the node; '' if it has none. */
   readonly node: string;
+  /** Its version of slotcache; '' for a stock server, and in the short INFO. */
+  readonly release?: string;
   /** Whether it is a cache-server that follows config servers, and is too old for these. */
   readonly isOutdated: boolean;
   /** Only a cache-server that follows config servers lists them. */
@@ -157,6 +159,7 @@ export function readInfo(text: string): NodeInfo | null {
   return {
     report,
     node: word('slotcache_node'),
+    release: word('slotcache_version'),
     isOutdated: word('slotcache_duty') !== '' && isOutdatedVersion(word('slotcache_version')),
     capabilities,
     cluster: word('slotcache_cluster'),
@@ -243,6 +246,7 @@ function faultsOf(word: (name: string) => string): Partial<NodeInfo> {
 }
 
 function settingsOf(word: (name: string) => string, announcement = ''): Partial<NodeInfo> {
+  // A data node of 0.6.0 says `auto` only in a field of its own.
   const setting = word('slotcache_auto_compression') === '1' ? 'auto' : word('slotcache_value_compression');
   const density = Number(word('slotcache_compression_density')) || null;
   const savedBytes = wholeNumber(word('slotcache_compression_saved_bytes'), 0);

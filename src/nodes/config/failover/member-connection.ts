@@ -57,6 +57,8 @@ export class MemberConnection {
   isVerified = false;
   /** Why the process that answered last is not the member; null if it may be. */
   wrongNode: string | null = null;
+  /** The version of slotcache of the process that answered last, also of a wrong one; '' for a stock server. */
+  release = '';
   /** The last reply was -BUSY, or the node's watchdog has reported a long command since. */
   isBusy = false;
   /** The MISCONF error with which the node answered the last PING, as it answers writes; null if it did not. */
@@ -235,6 +237,8 @@ export class MemberConnection {
   private informed(text: string, askedMs: number): void {
     const info = readInfo(text);
     if (info === null || askedMs < this.askedMs) return;
+    // The short INFO has no version.
+    if (!this.hasMemberInfo) this.release = info.release ?? '';
     const wrongNode = this.events.whyWrong?.(info) ?? null;
     if (wrongNode !== null) return this.reject(wrongNode);
     this.wrongNode = null;

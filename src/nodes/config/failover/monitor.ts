@@ -387,6 +387,7 @@ export class Monitor implements ControlPart {
       ...(fresh?.evictsAnyKey === true && { evicts: 'yes' }),
       priority: report?.priority ?? -1,
       duty: info?.duty ?? '',
+      release: this.connections.get(memberId)?.release ?? '',
       'replication-error': info?.replicationError ?? '',
       ...(this.clocks.isWrong(memberId) && { clock: 'wrong' }),
       ...(info?.replicasNeeded ? { 'replicas-needed': info.replicasNeeded } : {}),

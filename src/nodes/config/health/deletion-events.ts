@@ -8,7 +8,6 @@
 import { groupBy } from '../../../base';
 import { deletionText, mergeDeletions, readDeletions, repetitionKey, senderText } from '../../../parts/views';
 import type { Deletion } from '../../../parts/views';
-import { clusterCan } from '../../../slots';
 import type { ControlHost, ControlPart } from '../control-host';
 import type { Monitor } from '../failover/monitor';
 
@@ -38,7 +37,7 @@ export class DeletionEvents implements ControlPart {
 
   private review(memberId: string): void {
     const { host, monitor } = this;
-    if (!host.isLeader || this.cancel !== null || this.isProposing || !clusterCan(host.state, 'deletions')) return;
+    if (!host.isLeader || this.cancel !== null || this.isProposing) return;
     if (this.newAt(memberId).length === 0) return;
     const { timers } = host.world;
     this.cancel = timers.after(GATHER_MS / 2, () => {

@@ -72,7 +72,8 @@ export class Reports implements ControlPart {
       this.reports.set(`${reporter} ${id}`, { report, atMs: nowMs });
       if (report.wallMs !== undefined) this.clocks.noteReport(reporter === 'CONFIG' ? Number(id) : id, report.wallMs);
     }
-    const wantsLoad = nowMs - this.loadWantedMs < LOAD_WANTED_MS;
+    const isProbed = reporter === 'PROXY' && plane.proxyWatch.probe(id, report);
+    const wantsLoad = isProbed || nowMs - this.loadWantedMs < LOAD_WANTED_MS;
     return (this.isOutdone(report) ? REPORT_ANSWER.isOutdone : 0) | (wantsLoad ? REPORT_ANSWER.wantsLoad : 0);
   }
 

@@ -5,7 +5,7 @@ import { decodeUtf8, groupBy } from '../../../base';
 import { shellWord } from '../../../parts/documents';
 import { User } from '../../../parts/acl';
 import { needsRestart, riskOf, type SettingFault } from '../../../parts/views';
-import { serverCan, type Member } from '../../../slots';
+import type { Member } from '../../../slots';
 import type { ClusterStatus } from '../api/cluster-status';
 import type { Finding } from '../api/reply-types';
 import type { NodeInfo } from '../failover/info-reader';
@@ -19,16 +19,9 @@ import { about, CLUSTER, type Subject } from './finding';
 /** If members differ in one of these, a change of master changes which data survive. Undefined if a member does not say. */
 const COMPARED: Readonly<Record<string, (info: NodeInfo) => string | undefined>> = {
   'maxmemory-policy': ({ policy }) => policy || undefined,
-  // The 0 of an older version is its default, and no choice of the operator.
-  'write-quorum': (info) =>
-    info.hasAutoQuorum
-      ? 'auto'
-      : info.writeQuorum || serverCan(info, 'confirmers')
-        ? String(info.writeQuorum)
-        : undefined,
-  // So is its `no` here.
-  'value-compression': (info) =>
-    info.compression?.setting !== 'no' || serverCan(info, 'confirmers') ? info.compression?.setting : undefined,
+  'write-quorum': ({ capabilities, hasAutoQuorum, writeQuorum }) =>
+    hasAutoQuorum ? 'auto' : capabilities && String(writeQuorum),
+  'value-compression': ({ compression }) => compression?.setting,
 };
 const NAMED_MAX = 3;
 

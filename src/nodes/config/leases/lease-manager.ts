@@ -21,7 +21,7 @@
  */
 import { isFailpointOn } from '../../../base';
 import { CLOCK_RATE_MARGIN, isBefore, LeaseTable } from '../../../failover';
-import { clusterCan, serverCan, type Group } from '../../../slots';
+import { type Group } from '../../../slots';
 import { writeProxyAnswer, writeServerAnswer, type Duty, type ServerLeaseAnswer } from '../../../parts/views';
 import type { ControlHost, ControlPart, Figures, LeaseAnswer } from '../control-host';
 import { DEFAULT_PRIORITY } from '../failover/info-reader';
@@ -171,12 +171,10 @@ export class LeaseManager implements ControlPart {
     });
   }
 
-  /** The replicas that may confirm writes; undefined if the config servers or a member are too old for that. */
+  /** The replicas that may confirm writes. */
   private candidatesIn({ members }: Group): ServerLeaseAnswer['candidates'] {
     const { host, monitor } = this;
     const replicas = members.filter(({ role }) => role === 'replica').map(({ id }) => ({ id, info: monitor.info(id) }));
-    const isAnyOld = replicas.some(({ info }) => info !== null && !serverCan(info, 'confirmers'));
-    if (isAnyOld || !clusterCan(host.state, 'confirmers')) return undefined;
     return replicas.flatMap(({ id, info }) => {
       const { gap, runId } = host.state.members.get(id)!;
       const priority = info?.report.priority ?? DEFAULT_PRIORITY;

@@ -5,9 +5,10 @@
  * is down, because that one must be able to return with its version. It does not wait for one that has never been seen,
  * such as a founder that starts late. Each step depends only on the state, so any leader can continue.
  *
- * A state below OLDEST_LEVEL comes from a cluster that was stopped whole, and nothing serves until its level is raised.
- * A majority is enough for that step. But the step would end the older config servers and shut out the older data nodes
- * if that cluster is still running. So each config server with such a state looks for them, and ends if it finds one.
+ * A state below OLDEST_LEVEL comes from a cluster that was stopped whole, or from a leader of 0.6.0 that still waited for a
+ * config server. This version does not serve until that level is raised, and a majority is enough for the step. But it would
+ * end the older config servers and shut out the older data nodes if they are still running. So each config server with such
+ * a state looks for them, and ends if it finds one.
  *
  * There is no way back from a level. So an older state keeps its level until a member answers or a request needs the new
  * one, and a config server can read a copy of a log without changing it.
@@ -156,8 +157,8 @@ export class LevelKeeper implements ControlPart {
     const isNew = state.level === 0 && state.events.some((event) => event.by === FOUNDERS);
     const hasAnswered = (id: string): boolean => Boolean(this.host.parts.monitor.describe(id)['reported-role']);
     if (!isNew && !this.isRequested && ![...state.members.keys()].some(hasAnswered)) return;
-    if (this.obstacles.length > 0) return this.propose({ does: 'raise-level', level: OLDEST_LEVEL }, by);
-    this.propose({ does: 'raise-level', level: LEVEL, settings: renewedDefaults(isNew ? {} : this.formedWith) }, by);
+    const level = this.obstacles.length > 0 ? OLDEST_LEVEL : LEVEL;
+    this.propose({ does: 'raise-level', level, settings: renewedDefaults(isNew ? {} : this.formedWith) }, by);
   }
 
   /** Names a daemon of this cluster that is known to be older than OLDEST_LEVEL; null if there is none. */

@@ -3,7 +3,6 @@
  * and operators read them.
  */
 import type { Fields } from '../../../parts/metrics';
-import { SERVER_CAPABILITIES } from '../../../slots';
 import { certificateEndOf, dutyWord } from '../../../parts/views';
 import type { DataNode } from '../data-node';
 import { announcementOf } from '../cluster-clients/endpoints';
@@ -19,7 +18,8 @@ export function controlPlaneFields(node: DataNode): Fields {
   const nowMs = world.clock.monotonicMs();
   return {
     slotcache_managed: 1,
-    slotcache_capabilities: SERVER_CAPABILITIES.join(' '),
+    // A leader of 0.6.0 lets no replica confirm writes unless all replicas of the group list this word.
+    slotcache_capabilities: 'confirmers',
     slotcache_node: identity.node,
     slotcache_cluster: controlPlane.knownCluster(),
     slotcache_data_group: identity.group,
@@ -45,9 +45,7 @@ export function controlPlaneFields(node: DataNode): Fields {
     slotcache_link_error: replication.isReplica ? oneLine(replication.replicaRole.linkFailure) : '',
     slotcache_config_error: oneLine(controlPlane.configFailure),
     slotcache_certificate_end: certificateEndOf(node.serverSockets),
-    // A config server of 0.5.0 would take `auto` beside its own default for a difference that needs an operator.
-    slotcache_value_compression: values['value-compression'] === true ? 'yes' : 'no',
-    slotcache_auto_compression: Number(values['value-compression'] === 'auto'),
+    slotcache_value_compression: node.settings.getText('value-compression')!,
     slotcache_overridden: controlPlane.sharedSettings.overridden.join(' '),
     slotcache_room: controlPlane.sharedSettings.roomText,
     slotcache_announcement: node.clusterClients === null && node.directPort === null ? '' : announcementOf(node),

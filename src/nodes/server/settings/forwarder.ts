@@ -8,7 +8,7 @@
  */
 import { encodeUtf8 } from '../../../base';
 import { commonEntryOf } from '../../../parts/views';
-import { clusterCan, type CommonEntry } from '../../../slots';
+import type { CommonEntry } from '../../../slots';
 import type { DataNode } from '../data-node';
 
 /** How long a client waits for the outcome. An election of the config servers is shorter. */
@@ -73,7 +73,7 @@ export class Forwarder {
     change.replaces = this.entryOf(change.name)?.version ?? 0;
     change.viewVersion = Infinity;
     const words = ['COMMON', 'SET', 'setting', change.name, encodeUtf8(change.text), 'CLUSTER', plane.knownCluster()];
-    if (clusterCan(plane.lastView ?? {}, 'scopes')) words.push('REPLACES', String(change.replaces));
+    words.push('REPLACES', String(change.replaces));
     plane.ask(words, (answer) => {
       if (this.changes.get(change.name) !== change) return;
       if (typeof answer === 'number') change.viewVersion = answer;

@@ -2,13 +2,13 @@
  * AgentService: answers the requests of agents (src/platform/agent/protocol.ts). An agent is trusted for its own host only.
  */
 import * as v from 'valibot';
+import { VERSION } from '../../../base';
 import { notFound, Problem } from '../../../operations';
+import { isOutdatedVersion, OLDEST_VERSION } from '../../../slots';
 import {
   AGENT_PATHS,
   clusterOfNode,
-  isSupported,
   JOIN,
-  OLDEST_VERSION,
   OUTCOME,
   POLL,
   type HostIdentity,
@@ -102,7 +102,7 @@ export class AgentService {
     const commands = this.withoutOutdated(host.name, request, await waiting);
     const auditHead = isKnown ? this.audit.head : request.auditHead;
     const copies = this.copies.dueAt(host.name);
-    return { epoch: store.get(EPOCH, '')!, host: identityOf(host), commands, auditHead, copies };
+    return { version: VERSION, epoch: store.get(EPOCH, '')!, host: identityOf(host), commands, auditHead, copies };
   }
 
   /** A command may have waited here since before the host showed that the record of its cluster is outdated. */
@@ -125,7 +125,7 @@ export class AgentService {
 /** The version is checked first, because the poll of an older agent lacks fields. @throws Problem refused, invalid */
 function pollOf(input: unknown): PollRequest {
   const { version } = checked(v.object({ report: v.pick(POLL.entries.report, ['version']) }), input).report;
-  if (isSupported(version)) return checked(POLL, input);
+  if (!isOutdatedVersion(version)) return checked(POLL, input);
   throw new Problem(
     'refused',
     `this cache-agent has version ${version}. Upgrade the whole platform to ${OLDEST_VERSION} first, or stop it with all its nodes and start it with the new version`,

@@ -3,7 +3,8 @@
  */
 import { shortageOf } from '../../../nodes/config';
 import { FULL_CACHE_FACTOR, Problem } from '../../../operations';
-import { OLDEST_VERSION, SERVER_DEFAULTS } from '../../agent';
+import { OLDEST_VERSION } from '../../../slots';
+import { SERVER_DEFAULTS } from '../../agent';
 import { chargeOf } from '../clusters/node-spec';
 import { databaseCountOf, evicts, type ClusterSpec, type NodeRecord } from '../clusters/records';
 import type { Host } from '../hosts/inventory';

@@ -13,7 +13,7 @@ import { EPOCH } from '../../../../src/platform/admin/recovery/records';
 import { expiredOf } from '../../../../src/platform/admin/recovery/state-backups';
 import { PLANS, TASKS } from '../../../../src/platform/admin/tasks/engine';
 import { AGENT_PATHS } from '../../../../src/platform/agent';
-import { DAY_MS, HOUR_MS } from '../../../../src/base';
+import { DAY_MS, HOUR_MS, VERSION } from '../../../../src/base';
 import { Site } from './fixture';
 
 async function emptyAdmin(site: Site, hosts = site.hosts) {
@@ -23,11 +23,18 @@ async function emptyAdmin(site: Site, hosts = site.hosts) {
   return admin;
 }
 
-test('an agent that is older than 0.5.0 is refused with the way to upgrade', async () => {
+test('an agent that is older than 0.6.0 is refused with the way to upgrade', async () => {
   const { admin, hosts } = new Site();
-  const poll = { report: { version: '0.4.0' }, working: [], auditHead: '' };
-  await expect(admin.post(AGENT_PATHS.poll, hosts[0].link.key, poll)).rejects.toThrow('platform to 0.5.0 first');
+  const poll = { report: { version: '0.5.0' }, working: [], auditHead: '' };
+  await expect(admin.post(AGENT_PATHS.poll, hosts[0].link.key, poll)).rejects.toThrow('platform to 0.6.0 first');
   expect(admin.platform.agents.reportOf(hosts[0].name)).toBeNull();
+});
+
+test('the admin tells an agent its version', async () => {
+  const site = new Site();
+  const post = vi.spyOn(site.admin, 'post');
+  await site.poll(site.hosts);
+  expect(await post.mock.results[0].value).toMatchObject({ version: VERSION });
 });
 
 function beginTask({ admin: { store } }: Site, kind: Plan['kind']): void {

@@ -240,6 +240,7 @@ export class Computer {
       useKeys: (next) => void (keys = next),
       serve: async (_address, card) => void (this.served = { card, keys: () => keys, callers }),
       close: () => void (this.served = null),
+      withVersions: async (cards) => [...cards],
       read: async (hosts) => {
         const all = await Promise.all([...new Set(hosts)].filter((host) => host !== this.name).map(ask));
         return { cards: all.filter((each) => 'zone' in each), missing: all.filter((each) => 'reason' in each) };
