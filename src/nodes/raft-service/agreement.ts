@@ -13,7 +13,7 @@ import type { OnceMachine, Refusals } from './once-machine';
 
 const TICK_MS = 50;
 const TICKS_PER_REPETITION = 20;
-/** A member of version 0.3.0 never reports. */
+/** A member that is connected may still be paused or far behind, and must not hold the others up for longer. */
 const CONFIRMATION_MS_MAX = 1000;
 const FIRST_REPORT_MS_MAX = 5000;
 

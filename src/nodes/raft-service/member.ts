@@ -269,9 +269,9 @@ export class Member {
     this.followed = text;
   }
 
-  /** Begins the roster, and notes disks in it. A running member of 0.3.0 would drop it, and is known by answering no calls. */
+  /** Begins the roster, and notes disks in it. */
   private tendRoster(ownDisk: string): void {
-    const { machine, mesh, node } = this;
+    const { machine, node } = this;
     const seats = this.seats.map((seat) => (seat.number === node.id ? { ...seat, disk: ownDisk } : seat));
     const done = (): void => void (this.isTending = false);
     if (machine.roster !== null) {
@@ -279,16 +279,8 @@ export class Member {
       this.isTending = news !== undefined;
       return news && this.lead({ kind: 'note-disk', number: news.number, disk: news.disk }, done);
     }
-    const others = seats.filter(({ number }) => number !== node.id && mesh.connected.includes(number));
-    const askNext = (): void => {
-      const seat = others.pop();
-      if (seat === undefined) return this.lead({ kind: 'begin', seats }, done);
-      mesh.call(seat.address, [], ({ kind }) =>
-        kind === 'answered' ? askNext() : this.world.timers.after(10 * TICK_MS, done),
-      );
-    };
     this.isTending = true;
-    askNext();
+    this.lead({ kind: 'begin', seats }, done);
   }
 
   private lead(change: RosterChange, done: () => void): void {

@@ -7,8 +7,8 @@
  *   entry      [member, run, number, the oldest number that the proposer still waits for, command, { id } or { change }]
  *   snapshot   { runs: [[member, run, next number], …], roster, answers: [[id, outcome as JSON], …], refusals, state }
  *
- * An entry without a command stands for a read. Version 0.3.0 knows neither the sixth element nor the three fields in the
- * middle, so ids and changes are proposed only after the roster has begun. It skips the entries of `leaderEntryOf`.
+ * An entry without a command stands for a read. The files of 0.3.0 have neither the sixth element nor the three fields in
+ * the middle. Ids and changes are proposed only after the roster has begun.
  */
 import { asBuffer, CacheError, isPlainObject } from '../../base';
 import type { Entry, NodeId, StateMachine } from '../../raft';

@@ -116,11 +116,10 @@ export class Proposer {
   private check(): void {
     const nowMs = this.world.clock.monotonicMs();
     const { timeoutMs } = this.options;
-    const isHeld = this.machine.roster === null && this.pending.peekFront()?.needsRoster === true;
     this.endBefore(this.machine.nextOf(this.run));
     this.giveUpWhile(
       ({ proposedMs }) => nowMs - Math.max(proposedMs, this.appliedMs) > timeoutMs,
-      `no majority has answered within ${timeoutMs} ms${isHeld ? ', or a member still runs version 0.3.0' : ''}; the log of this member says whom it cannot reach`,
+      `no majority has answered within ${timeoutMs} ms; the log of this member says whom it cannot reach`,
     );
     if (nowMs - Math.max(this.sentMs, this.appliedMs) > REPEAT_MS) this.repeat();
   }

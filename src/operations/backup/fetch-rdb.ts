@@ -5,7 +5,7 @@ import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
 import { CacheError, within, type World } from '../../base';
 import { addressText, INSIDER_MARK, peerCheckOf } from '../../net';
-import { LinkLine, OBSERVER, SAME_VERSION, TAKES_STALE, Transfer } from '../../parts/replication';
+import { LinkLine, OBSERVER, TAKES_STALE, Transfer } from '../../parts/replication';
 import { encodeCommand } from '../../resp';
 import type { NodeLogin } from '../login';
 
@@ -22,7 +22,7 @@ export async function* snapshotOf(
   const node = new SyncConnection(world, source, signal);
   try {
     if (source.password !== '') await node.ask('AUTH', ...(source.username ? [source.username] : []), source.password);
-    await node.ask('REPLCONF', 'capa', 'eof', 'capa', SAME_VERSION, 'capa', OBSERVER, 'rdb-only', '1');
+    await node.ask('REPLCONF', 'capa', 'eof', 'capa', OBSERVER, 'rdb-only', '1');
     if (takesStale) await node.ask('REPLCONF', 'capa', TAKES_STALE);
     const transfer = Transfer.of(await node.ask('SYNC'));
     if (transfer === null) throw new CacheError('PROTOCOL', `${node.name} did not announce a snapshot`);

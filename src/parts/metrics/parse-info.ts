@@ -31,11 +31,9 @@ export function keyCountOf(text: string): number {
   return [...text.matchAll(/^db\d+:keys=(\d+)/gm)].reduce((total, [, count]) => total + Number(count), 0);
 }
 
-/** The most that compression may save at a server. One of 0.5.0 says only whether it compresses. */
+/** The most that compression may save at a server. */
 export function savedBytesMaxIn(field: (name: string) => string | null | undefined): number {
-  return (
-    Number(field('slotcache_compression_saved_bytes_max')) || (field('slotcache_compression') === 'on' ? Infinity : 0)
-  );
+  return Number(field('slotcache_compression_saved_bytes_max')) || 0;
 }
 
 /** The numbers in a value such as `keys=5,expires=2,avg_ttl=1500`. */

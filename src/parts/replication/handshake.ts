@@ -9,7 +9,6 @@
  * other refusal ends the attempt. (Redis: replication.c of 7.0, syncWithMaster.)
  */
 import { isStreamId } from './history';
-import { SAME_VERSION } from './releases';
 
 /** What a replica tells its master about itself. */
 export interface Introduction {
@@ -138,7 +137,7 @@ function stepsOf({
   };
   sendConfig('listening-port', String(port));
   if (address !== '') sendConfig('ip-address', address);
-  const all = ['eof', 'psync2', SAME_VERSION, ...capabilities, ...(isObserver ? [OBSERVER] : [])];
+  const all = ['eof', 'psync2', ...capabilities, ...(isObserver ? [OBSERVER] : [])];
   sendConfig(...all.flatMap((capability) => ['capa', capability]));
   sendConfig('version', version);
   const from = place === null ? ['?', '-1'] : [place.id, String(place.offset + 1)];

@@ -34,7 +34,6 @@ export {
   releaseOfVersion,
   REDIS_7_4,
   RELEASES,
-  SAME_VERSION,
   CODEC_LEVEL,
   STREAM_LEVEL,
   type Release,

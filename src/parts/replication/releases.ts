@@ -74,11 +74,7 @@ const PROBES: readonly (readonly [string, Release])[] = [
 /** valkey-bloom lacks BF.LOADCHUNK, and valkey-json lacks JSON.NUMPOWBY. */
 const QUESTIONS = [...PROBES.map(([command]) => command), 'BF.LOADCHUNK', 'JSON.SET', 'JSON.NUMPOWBY'];
 
-/**
- * A capability that our replicas send, because masters of 0.5.0 know it. It does not follow the version of the package.
- */
-export const SAME_VERSION = 'slotcache-0.1.0';
-/** A further capability, which says that a replica has JSON, Bloom filters and the commands of Redis 8.10. */
+/** The capability which says that a replica has JSON, Bloom filters and the commands of Redis 8.10. */
 export const STREAM_LEVEL = 'slotcache-stream-2';
 /** The capability of a replica whose compressed values are as small as those of this release. */
 export const CODEC_LEVEL = 'slotcache-codec-2';

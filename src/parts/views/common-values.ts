@@ -53,7 +53,7 @@ export interface AppliedSettings {
   readonly refusals: URLSearchParams;
 }
 
-/** Returns null for a server that must be sent its settings: a stock one, or one of 0.5.0. */
+/** Returns null for a stock server, which must be sent its settings. */
 export function appliedSettingsIn(info: string): AppliedSettings | null {
   const versions = infoField(info, 'slotcache_settings_applied');
   const refusals = infoField(info, 'slotcache_settings_refused') ?? '';
@@ -70,8 +70,6 @@ export class Inventory {
   readonly libraries: ReadonlyMap<string, string> | null;
   /** The versions of the entries over which a client has written its own. Only a cache-server tells. */
   readonly overwritten: readonly number[];
-  /** Those among them whose new value it takes only when it becomes a master. Only version 0.5.0 has such. */
-  readonly deferred: readonly number[];
   /** Why it could not store its settings for its next start; else ''. */
   readonly unstored: string;
   readonly applied: AppliedSettings | null;
@@ -85,9 +83,7 @@ export class Inventory {
   /** Takes the replies to the questions in RESP2, with strings as texts or Buffers. Any of them may be an error. */
   constructor([info, list, ...settings]: readonly unknown[]) {
     this.runId = infoField(textOf(info), 'run_id') ?? '';
-    const versionsIn = (field: string): number[] => infoField(textOf(info), field)?.split(' ').map(Number) ?? [];
-    this.overwritten = versionsIn('slotcache_overwritten');
-    this.deferred = versionsIn('slotcache_deferred');
+    this.overwritten = infoField(textOf(info), 'slotcache_overwritten')?.split(' ').map(Number) ?? [];
     this.unstored = infoField(textOf(info), 'slotcache_settings_error') ?? '';
     this.applied = appliedSettingsIn(textOf(info));
     this.libraries = Array.isArray(list) ? new Map(list.map(nameAndCodeOf)) : null;

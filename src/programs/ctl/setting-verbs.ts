@@ -4,12 +4,12 @@
  * A value for daemons is checked here, with their own tables. The config servers keep it, and each daemon gets it at once
  * and after each start. The platform has such values in the spec of a cluster, so there this verb changes the spec.
  */
-import { decodeUtf8, encodeUtf8, realTimers, shownWord, sleep, whyNotShared } from '../../base';
+import { decodeUtf8, encodeUtf8, realTimers, shownWord, whyNotShared } from '../../base';
 import type { DaemonRow } from '../../nodes/config';
 import type { ConfigClient } from '../../operations/control/client';
 import { awaitDaemons, whyNoRoom, type SettingChanges } from '../../operations/control/setting-checks';
 import { printable } from '../../parts/documents';
-import { needsRestart, REPORT_EVERY_MS, riskOf, type FindingKind } from '../../parts/views';
+import { needsRestart, riskOf, type FindingKind } from '../../parts/views';
 import { api, CONTROL_WORDS } from '../../platform/api';
 import type { ClusterView } from '../../slots';
 import { KINDS, OWNERS, TABLES, type Daemon } from './daemon-settings';
@@ -256,9 +256,6 @@ async function keepAndConfirm(context: VerbContext, setting: DaemonSetting): Pro
   for (const { id, isRunning } of outcomes) if (!isRunning) say(`${id} is down, and gets the value when it is back.`);
   if (failed.length > 0)
     throw new Failure(EXIT.refused, `the cluster keeps ${name} and goes on trying, but these daemons lack it:${lines}`);
-  // Older config servers tell of a refusal only here.
-  if (unmet.some(({ health }) => health === 'setting-refused'))
-    throw new Failure(EXIT.refused, 'the setting is kept, but not all daemons have all settings');
   const isPending = running.some(({ lack }) => lack !== null);
   show(version, `${isPending ? 'kept for the next start' : 'done'}: version ${version}`);
 }
@@ -275,8 +272,6 @@ async function outcomesOf({ control, timeoutMs }: VerbContext, { daemon, name }:
       }));
   const areSettled = (rows: readonly DaemonRow[]): boolean =>
     outcomesIn(rows).every(({ isRunning, lack }) => !isRunning || lack === null || isRefusedByNode(lack));
-  // An older proxy does not say which version its report is about.
-  if (daemon === 'proxy') await sleep(realTimers, 1.5 * REPORT_EVERY_MS);
   return outcomesIn(await awaitDaemons(control, realTimers, areSettled, timeoutMs));
 }
 

@@ -22,7 +22,6 @@ test('a connection begins with the epoch, and a higher one is sent over it if th
   expect(cluster.a.heard).toEqual([
     'SLOTCACHE EPOCH 1 3',
     'SLOTCACHE LINK',
-    'CLIENT CAPA quorum-error',
     'CLIENT INFO',
     `GET ${LOWER}`,
     'SLOTCACHE EPOCH 1 4',

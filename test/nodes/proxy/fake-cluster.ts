@@ -11,7 +11,7 @@ import { FakeServer, VirtualTime } from '../../parts/views/virtual';
 import { RawClient } from './cluster';
 
 /** The commands that the proxy sends by itself. */
-const OWN_COMMANDS = /^(SLOTCACHE|SELECT|HELLO|CLIENT CAPA|CLIENT (INFO|KILL))/;
+const OWN_COMMANDS = /^(SLOTCACHE|SELECT|HELLO|CLIENT (INFO|KILL))/;
 
 /** A server that answers each command with its own name, at once or after `release`. */
 export class FakeMaster extends FakeServer {

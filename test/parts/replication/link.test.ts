@@ -6,7 +6,7 @@ import { describe, expect, it } from 'vitest';
 import { asBuffer, realWorld } from '../../../src/base';
 import { memoryPair, type Connection } from '../../../src/net';
 import { Handshake, type HandshakeEnd } from '../../../src/parts/replication/handshake';
-import { MasterLink, Transfer, type Introduction, type LinkUser, SAME_VERSION } from '../../../src/parts/replication';
+import { MasterLink, Transfer, type Introduction, type LinkUser } from '../../../src/parts/replication';
 
 const ID = '0123456789abcdef0123456789abcdef01234567';
 const MARK = 'ffffffffff0000000000ffffffffff0000000000';
@@ -37,13 +37,7 @@ const WELCOME = ['+PONG', '+OK', '+OK', '+OK'];
 describe('the handshake', () => {
   it('introduces the replica and requests the missing part of the stream', () => {
     expect(dialogue({}, [...WELCOME, `+FULLRESYNC ${ID} 17`])).toEqual([
-      [
-        'PING',
-        'REPLCONF listening-port 7000',
-        `REPLCONF capa eof capa psync2 capa ${SAME_VERSION}`,
-        'REPLCONF version 7.2.5',
-        'PSYNC ? -1',
-      ],
+      ['PING', 'REPLCONF listening-port 7000', 'REPLCONF capa eof capa psync2', 'REPLCONF version 7.2.5', 'PSYNC ? -1'],
       { kind: 'full', id: ID, offset: 17 },
     ]);
     const introduction = { user: 'u', password: 'p', address: 'h', place: { id: ID, offset: 9 }, handsOver: true };
@@ -53,7 +47,7 @@ describe('the handshake', () => {
         'AUTH u p',
         'REPLCONF listening-port 7000',
         'REPLCONF ip-address h',
-        `REPLCONF capa eof capa psync2 capa ${SAME_VERSION}`,
+        'REPLCONF capa eof capa psync2',
         'REPLCONF version 7.2.5',
         `PSYNC ${ID} 10 FAILOVER`,
       ],

@@ -1,6 +1,6 @@
 /**
  * Supplier: gives one member the libraries if it is a master, and sees to its settings. A cache-server takes those from the
- * view, and only says what it has. They are sent to stock servers and to version 0.5.0.
+ * view, and only says what it has. They are sent only to stock servers.
  *
  * A *visit* reads what the server has, and sends what it lacks. It has connections of its own, because a write may have
  * to wait, and the pings of the monitor must not. Each version of an entry is given once to a process in an epoch. What
@@ -114,7 +114,6 @@ export class Supplier {
     if (entry.kind === 'setting' && this.inventory?.applied != null) return false;
     // A server shows `maxmemory auto` as a number, which follows its memory limit.
     if (entry.name === 'maxmemory' && entry.value === 'auto') return false;
-    if (this.inventory?.deferred.includes(entry.version)) return false;
     const given = this.given.get(commonKeyOf(entry));
     const found = this.inventory?.contentOf(entry) ?? null;
     return given?.version === entry.version && found !== null && found !== given.shown;

@@ -169,7 +169,7 @@ export const CLUSTER_SETTINGS = {
 
 const REMOVED = { initial: 1, former: 0, least: 0, most: 1, does: '' };
 
-/** The state also has three settings that nothing reads here. Daemons of 0.5.0 are strict only if the view tells them so. */
+/** The state also has three settings that nothing reads here. Stored logs set them, and 0.6.0 has them in its state. */
 export const STORED_SETTINGS = {
   ...CLUSTER_SETTINGS,
   'strict-slots': { ...REMOVED, level: 1 },

@@ -60,7 +60,7 @@ export function summedFieldsOf(node: ProxyNode): Fields {
   return Object.fromEntries(
     Object.entries(SECTIONS).flatMap(([section, { fields }]) => {
       const entries = Object.entries(fields(node));
-      // A worker of an older version would add such a line as a number if it knew its name.
+      // A worker of 0.6.0 expects the section before the name of such a line.
       if (COUNTED.includes(section)) return entries.map(([name, line]) => [`${section} ${name}`, line]);
       return entries.filter(([name]) => SUMMED.test(name));
     }),

@@ -77,7 +77,6 @@ export class SelfCheck {
     const { controlPlane, load, tracing } = this.node;
     const hasLoad = this.wantsLoad;
     controlPlane?.sendReport(hasLoad ? { ...report, load: loadReportOf(load, tracing.slowLog) } : report, (answer) => {
-      // An error comes from a config server that is too old for reports.
       const bits = typeof answer === 'number' ? answer : 0;
       this.wantsLoad = (bits & REPORT_ANSWER.wantsLoad) !== 0;
       if (report.unreachable.length > 0) this.isOutdone = (bits & REPORT_ANSWER.isOutdone) !== 0;

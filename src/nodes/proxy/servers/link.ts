@@ -47,8 +47,6 @@ export const IDENTIFY = ['CLIENT', 'INFO'];
 export const NUMBER = ['SLOTCACHE', 'NUMBER'];
 /** This tells a cache-server that limits for one client do not apply. Other servers refuse it. */
 const LINK = ['SLOTCACHE', 'LINK'];
-/** Without this, a cache-server of 0.5.0 words the error of `write-quorum` as NOREPLICAS. It may be refused too. */
-const CAPA = ['CLIENT', 'CAPA', 'quorum-error'];
 export const UNSUPPORTED = /^(?:ERR|NOPERM) /;
 
 /** A connection as CLIENT LIST of its server shows it. */
@@ -107,7 +105,7 @@ export class Link extends Requests<Greeting[number]> implements ConnectionHandle
 
   protected override take(reply: ReplyParser): void {
     if (reply.kind === replyTypes.PUSH || this.owed === 0) return;
-    const isOptional = [IDENTIFY, NUMBER, LINK, CAPA].some((each) => each === this.oldest);
+    const isOptional = [IDENTIFY, NUMBER, LINK].some((each) => each === this.oldest);
     if (reply.kind === replyTypes.ERROR && !(isOptional && UNSUPPORTED.test(errorOf(reply)))) {
       // A server that does not know AUTH repeats its arguments.
       const text =
@@ -168,7 +166,7 @@ export function nameIn(reply: Uint8Array): string | null {
 export function linkingOf({ isFollower, router }: ProxyNode, { id }: Member): Greeting {
   const group = router.view.groups.find(({ members }) => members.some((member) => member.id === id));
   if (!isFollower) return [LINK];
-  return group?.engine === 'slotcache' ? [LINK, CAPA] : [];
+  return group?.engine === 'slotcache' ? [LINK] : [];
 }
 
 export function numberingOf(server: Member): Greeting {

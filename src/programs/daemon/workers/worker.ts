@@ -8,7 +8,10 @@ import type { ProxyNode, WorkerChannel, WorkerQuestion } from '../../../nodes/pr
 
 /** The environment variable with the number of a worker. */
 export const WORKER_NUMBER = 'SLOTCACHE_WORKER';
-/** A supervisor of 0.5.0 or older passes its standard input in this variable, and not through a pipe. */
+/**
+ * A supervisor of 0.5.0 or older passes its standard input in this variable, and not through a pipe. A proxy of 0.6.0 still
+ * has such a supervisor if only its workers were replaced, and a new worker must not start without its settings.
+ */
 const WORKER_STDIN = 'SLOTCACHE_WORKER_STDIN';
 /** The variable with the id that all workers share. A supervisor of an older version does not set it. */
 export const WORKER_PROXY_ID = 'SLOTCACHE_WORKER_PROXY_ID';

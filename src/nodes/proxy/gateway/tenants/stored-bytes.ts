@@ -15,7 +15,7 @@ import { sum } from '../../../../base';
 export interface Stored {
   readonly keys: number;
   readonly bytes: number;
-  /** The sum of all rises of `bytes`. A node of 0.5.0 gives only what moves have changed, and so also counts writes as excess. */
+  /** The sum of all rises of `bytes`. */
   readonly addedBytes: number;
   readonly evictedKeys: number;
   readonly removals: number;
@@ -90,7 +90,7 @@ export class StoredBytes {
 
   /**
    * The claim for one of so many groups. Each gives up its share of an excess.
-   * Without one, the ceiling leaves all that is free to each group, because a node of 0.5.0 holds new writes to it.
+   * Without one, the ceiling leaves all that is free to each group.
    */
   claimFor(limit: number, group: number, groups: number): Claim {
     const { freeBytes } = this;

@@ -72,7 +72,7 @@ async function keep(
   for (const [name, text] of values) {
     await context.change('COMMON SET', KINDS[field], name, encodeUtf8(text)).catch((error: unknown) => {
       if (!isRefusal(error, 'refused')) throw error;
-      // Config servers of 0.5.0 refuse a few names, and none keeps a long value. The agents then bring it with the files.
+      // No config server keeps a long value, and 0.6.0 refuses a few names at level 4. The agents then bring it with the files.
       if (kept.has(name)) throw new Problem('refused', `${field}.${name}: ${error.reason}`);
     });
   }
