@@ -22,8 +22,8 @@ export function packLines(lines: ReadonlyMap<string, Lines>): void {
 }
 
 /** The source of a bundled library is not in the repository. */
-function pathInRepository(source: string): string {
-  return /^(?:\.\.\/)+((?:src|bin)\/.*\.ts)$/.exec(posix.normalize(source))?.[1] ?? '';
+function pathInRepository(source: string | null): string {
+  return /^(?:\.\.\/)+((?:src|bin)\/.*\.ts)$/.exec(posix.normalize(source ?? ''))?.[1] ?? '';
 }
 
 function changesOfLine(segments: SourceMapSegment[]): SourceMapSegment[] {
