@@ -11,6 +11,8 @@ import { encodeCommand, type CommandArgument } from '../../resp';
 
 const CONNECTIONS = 6;
 const KEYS = 500;
+/** Commands are sent again, because encoding a new one costs more than running it. This many set most of the keys. */
+const COMMANDS = 1200;
 const VALUES = [7, ...[20, 31, 100, 300, 300, 1100, 2000].map((length) => 'x'.repeat(length))];
 const PIPELINES = [1, 1, 1, 2, 1, 1, 16];
 /** On an overloaded machine a warm-up took over 25 s (measured), in which a restarted node served no client. */
@@ -21,6 +23,7 @@ export class Rehearsal {
   /** The temporary node must ask for it, because any program of this machine can reach its port. */
   readonly password: string;
   private readonly endMs: number;
+  private readonly encoded = new Map<number, Uint8Array>();
 
   constructor(private readonly world: World) {
     this.password = world.random.identifier();
@@ -45,7 +48,7 @@ export class Rehearsal {
         if (rounds === 0 || clock.monotonicMs() >= this.endMs) return connection!.end();
         rounds--;
         missing = PIPELINES[random.below(PIPELINES.length)];
-        connection!.write(Buffer.concat(Array.from({ length: missing }, () => encodeCommand(this.command()))));
+        connection!.write(Buffer.concat(Array.from({ length: missing }, () => this.nextBytes())));
       };
       const closed = (error: Error | null): void => {
         cancelLimit();
@@ -57,6 +60,10 @@ export class Rehearsal {
         opened.write(Buffer.concat([encodeCommand(['AUTH', 'default', this.password]), Buffer.from('PING\r\n')]));
       });
     });
+  }
+
+  private nextBytes(): Uint8Array {
+    return this.encoded.getOrInsertComputed(this.world.random.below(COMMANDS), () => encodeCommand(this.command()));
   }
 
   private command(): CommandArgument[] {
