@@ -36,6 +36,7 @@ export const isSlow = matching(
 const MEDIUM: Readonly<Record<string, string>> = {
   base: 'glob real-files wide-bytes',
   cache: 'copies local local-redis open-cache',
+  cluster: 'deletions',
   'cluster/common': 'stored-settings',
   'cluster/forming': 'forming new-address reshaping',
   'cluster/moves': 'full-cache script-keys',
@@ -49,12 +50,12 @@ const MEDIUM: Readonly<Record<string, string>> = {
   net: 'memory-addon tls transport',
   'nodes/config': 'peers-sockets state',
   'nodes/config/admission': 'admission',
-  'nodes/proxy': 'features neighbours resend sentinel-events tagged-fuzz',
-  'nodes/proxy/gateway': 'cluster key-prefix middleware tenant-cluster tenant-limits',
+  'nodes/proxy': 'features late-writes neighbours resend sentinel-events tagged-fuzz',
+  'nodes/proxy/gateway': 'cluster key-prefix middleware read-through tenant-cluster tenant-limits tenants',
   'nodes/raft-service': 'service',
   'nodes/server':
     'catching-up command-limits compaction confirmers disk-backlog downgrader effects eviction hostile memory-account memory-usage persistence-crash replication-master replication-replica retained-data',
-  'nodes/server/direct': 'changes direct-port messages protocol',
+  'nodes/server/direct': 'absences changes direct-port messages protocol topology',
   'nodes/server/embedded': 'cache',
   'nodes/server/persistence': 'append-only failures load-room redis',
   'nodes/server/scripts': 'managed',
@@ -65,9 +66,11 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'platform/admin': 'keys',
   'platform/analysis': 'servers',
   'platform/console': 'actions',
-  programs: 'cache-proxy cachectl console front redis-tools',
+  programs: 'cache-proxy cachectl cachectl-health console front redis-tools',
   raft: 'disk-log node-chaos',
   sim: 'simulation',
+  'sim/real-nodes/maintenance': 'maintenance',
+  'sim/real-nodes/mirror': 'faults',
   'sim/real-nodes/moves': 'mutants simulation',
   'sim/real-nodes/system': 'mutants system',
   storage: 'chain database eviction hash hash-expiries key-index ordered-tree strings',
@@ -90,7 +93,11 @@ const isLeftToRounds = matching(
   /^nodes\/proxy\/(neighbours|tagged-fuzz|gateway\/tenant-cluster)$/,
   /^storage\/(jobs\/threads|rdb\/(feed|loader-fuzz)|snapshot\/frozen-stream)$/,
 );
-const usesSockets = matching(/^(net|compatibility\/(clients|transcripts))\//);
+/** Quick files that the medium suite plays with the other transport. Those that choose theirs themselves are not among them. */
+const usesSockets = matching(
+  /^net\/(long-replies|requests|tls-reload)$/,
+  /^compatibility\/(clients\/|transcripts\/transcripts$)/,
+);
 /** The gate plays all rounds of the simulations, except those of the medium files, which would take minutes. */
 const isSimulation = (name: string): boolean => name.startsWith('sim/') && !isMedium(name);
 /** The medium simulations with a thousand seeds, with a search for each deliberate bug, or with aimed faults. */
@@ -105,7 +112,8 @@ function slow(...patterns: RegExp[]): Suite {
 const OF_GATE: Readonly<Record<string, Suite>> = {
   quick: { has: (name) => !isSlow(name) && !isMedium(name) && !isSimulation(name) },
   medium: { has: (name) => !isSlow(name) && !isLeftToRounds(name) && (isMedium(name) || usesSockets(name)) },
-  simulations: { has: (name) => isSimulation(name) && !isSlow(name), isFull: true },
+  // Most of the time of a short simulation is V8's compiler, whose work each further worker would repeat.
+  simulations: { has: (name) => isSimulation(name) && !isSlow(name), isFull: true, isSerial: true },
   clusters: { has: matching(/^drill\/(each|availability\/upgrade)-drill$/), isSerial: true },
 };
 

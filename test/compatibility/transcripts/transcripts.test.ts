@@ -5,8 +5,9 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { afterAll, describe, expect, test } from 'vitest';
 import { OracleStage } from '../oracle/oracle-stage';
-import { rounds } from '../../rounds';
+import { IS_FULL_RUN, rounds } from '../../rounds';
 import { NamedOracleStage } from './named-oracle';
+import { ProxyStage, ServerStage } from './our-stages';
 import { adoptReplies, compareCase, isPlayedOn, playCase } from './play';
 import { allStages } from './stages';
 import { namedOracle, parseTranscript, printTranscript, type Case } from './transcript';
@@ -16,6 +17,9 @@ import type { Stage } from './session';
 const MAIN_STAGES = ['in-process', 'proxy sharded RESP2'];
 
 const stages = allStages();
+/** The gate plays this file once with each transport, which changes nothing for the stages without our sockets. */
+const isRepeated = !IS_FULL_RUN && process.env.SLOTCACHE_TRANSPORT === 'native';
+const played = stages.filter((stage) => !isRepeated || stage instanceof ServerStage || stage instanceof ProxyStage);
 /** The replies of these stages become the expected ones when a transcript that names no oracle is updated. */
 const usualOracles = [new OracleStage(2), new OracleStage(3)];
 const namedOracles: NamedOracleStage[] = [];
@@ -47,7 +51,7 @@ if (process.env.UPDATE) {
     expect(changed.map(({ file }) => file)).toEqual([]);
   });
 
-  describe.each([...stages, ...rounds([], namedOracles)])('$name', (stage) => {
+  describe.each([...played, ...rounds([], namedOracles)])('$name', (stage) => {
     for (const { file, blocks } of playedOn(stage)) {
       const cases = blocks
         .filter((block) => typeof block !== 'string')

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest';
 import { simulateLinearizable } from './linearizable';
 
-// The gate has time for one seed of each way. `.ci/release search` plays new ones.
+// The gate plays 40 more seeds with `npm run sim`, and `.ci/release search` plays new ones.
 test.each([
   ['proxy', 2, 'replies of proxies'],
   ['direct name', 3, 'replies by direct name'],

@@ -135,31 +135,26 @@ function planOf({
   return { files, hasQuorum, isAsynchronous, members, syncDelaySeconds: 5, steps: steps.split(', ').map(stepOf) };
 }
 
-test.each(Object.keys(CASES).slice(0, rounds(1, Infinity)))('%s', (name) => {
+test.each(Object.keys(CASES))('%s', (name) => {
   const { bug, breaks } = CASES[name];
   return expectFound(bug, breaks, (seed) => simulateMaintenance(seed, planOf(CASES[name])), [1, 2, 3]);
 });
 
-test.each(
-  rounds<[string, Plan['files'], string][]>(
-    [],
-    [
-      ['a master that stopped cleanly', 'rdb', 'stop members 2000, stop configs 500, start configs 0, start master 0'],
-      [
-        'a master that stopped cleanly twice',
-        'everysec',
-        'stop all 3000, start master 0, restart master 0, start configs 0, start proxies 0',
-      ],
-      ['a crashed master whose replica left earlier', 'everysec', 'stop 1 2000, kill 0 1000, start 0 0'],
-      ['a replica that got its snapshot from a stopping master', 'rdb', 'stop 1 6000, start 1 1000, stop 0 3000'],
-    ],
-  ),
-)('%s serves without the other member', async (_, files, steps) => {
+test.each<[string, Plan['files'], string]>([
+  ['a master that stopped cleanly', 'rdb', 'stop members 2000, stop configs 500, start configs 0, start master 0'],
+  [
+    'a master that stopped cleanly twice',
+    'everysec',
+    'stop all 3000, start master 0, restart master 0, start configs 0, start proxies 0',
+  ],
+  ['a crashed master whose replica left earlier', 'everysec', 'stop 1 2000, kill 0 1000, start 0 0'],
+  ['a replica that got its snapshot from a stopping master', 'rdb', 'stop 1 6000, start 1 1000, stop 0 3000'],
+])('%s serves without the other member', async (_, files, steps) => {
   const { fault } = await simulateMaintenance(1, planOf({ files, steps: `${steps}, expect writes 0 0` }));
   expect(fault).toBeNull();
 });
 
-test.runIf(rounds(false, true))('a demoted master that is promoted again feeds its replicas', async () => {
+test('a demoted master that is promoted again feeds its replicas', async () => {
   const steps = [
     'stop master 0, start 1 400, start 2 50, cut off master 150, cut off master 7000',
     'kill configs 4000, stop 2 1000, start master 50, stop 2 400, start 2 1000',
@@ -168,7 +163,7 @@ test.runIf(rounds(false, true))('a demoted master that is promoted again feeds i
   expect((await simulateMaintenance(641, plan)).fault).toBeNull();
 });
 
-test.each(seedsUpTo(rounds(1, 30)))('seed %i breaks no promise', async (seed) => {
+test.each(seedsUpTo(rounds(8, 30)))('seed %i breaks no promise', async (seed) => {
   const { fault, probes } = await simulateMaintenance(seed);
   expect(fault).toBeNull();
   expect(probes.get('writes acknowledged')).toBeGreaterThan(10);

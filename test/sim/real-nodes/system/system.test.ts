@@ -18,7 +18,7 @@ test('a failover in a move, and a dual write, break no promise', async () => {
   expect(['moves done', 'failovers done', 'sides compared', 'jobs'].filter((name) => !probes.has(name))).toEqual([]);
 });
 
-// The gate plays 50 more with `npm run sim`. In seed 2118, a WAIT concerns writes that the mirror has brought back.
+// The gate plays 40 more with `npm run sim`. In seed 2118, a WAIT concerns writes that the mirror has brought back.
 // In the second, all machines lose power while only a proxy and the masters know of a new library.
 // In the third, they lose it just after a move, and the config servers lose their disks.
 // In the fourth, a server closes the connection of a blocked client while the network is cut.
