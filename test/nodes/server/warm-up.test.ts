@@ -13,8 +13,8 @@ const timers: Timers = { ...realTimers, after: (ms, ...rest) => realTimers.after
 test('at a millisecond for each command, it ends after 700 ms and the pipelines under way', async () => {
   let commands = 0;
   const world = realWorld({ timers, clock: { wallMs: () => commands, monotonicMs: () => commands } });
-  // The warm-up draws one of 500 keys for each command.
-  vi.spyOn(world.random, 'below').mockImplementation((limit) => (limit === 500 ? commands++ % limit : 0));
+  // The warm-up draws each command from 1,200.
+  vi.spyOn(world.random, 'below').mockImplementation((limit) => (limit === 1200 ? commands++ % limit : 0));
   await warmUp(world);
   expect(commands).toBeGreaterThanOrEqual(700);
   expect(commands).toBeLessThan(800);

@@ -159,8 +159,7 @@ export function readInfo(text: string): NodeInfo | null {
   return {
     report,
     node: word('slotcache_node'),
-    release: word('slotcache_version'),
-    isOutdated: word('slotcache_duty') !== '' && isOutdatedVersion(word('slotcache_version')),
+    ...versionOf(word),
     capabilities,
     cluster: word('slotcache_cluster'),
     dataGroup: number('slotcache_data_group', -1),
@@ -224,6 +223,11 @@ function historyOf(fields: ReadonlyMap<string, string>): Partial<NodeInfo> {
     ...(historySince > 0 && { historySince, isHistoryWhole: fields.has('slotcache_history_whole') }),
     ...(deletions !== undefined && { deletions }),
   };
+}
+
+function versionOf(word: (name: string) => string): Pick<NodeInfo, 'release' | 'isOutdated'> {
+  const release = word('slotcache_version');
+  return { release, isOutdated: word('slotcache_duty') !== '' && isOutdatedVersion(release) };
 }
 
 function faultsOf(word: (name: string) => string): Partial<NodeInfo> {
