@@ -7,10 +7,10 @@
  *
  * Node never deletes from its cache. So each installation has a subfolder, and a new one removes the oldest.
  */
-import { mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
 import module from 'node:module';
 import { homedir } from 'node:os';
-import { join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 
 const INSTALLATIONS_MAX = 8;
 const WRITABLE_BY_OTHERS = 0o022;
@@ -22,6 +22,7 @@ export function useCompileCache(): void {
   try {
     // systemd names a folder for a service, whose user may have no home.
     const parent = CACHE_DIRECTORY?.split(':')[0] || XDG_CACHE_HOME || privateFolderIn(homedir(), '.cache');
+    if (!existsSync(parent)) privateFolderIn(dirname(parent), basename(parent));
     module.enableCompileCache(installationIn(privateFolderIn(parent, 'slotcache-code')));
   } catch {
     // The folder is unfit, or this is Deno, which has no such cache.

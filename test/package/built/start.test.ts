@@ -100,7 +100,7 @@ describe.skipIf(process.platform === 'win32')('the compile cache', () => {
   });
 
   test.each(['CACHE_DIRECTORY', 'XDG_CACHE_HOME', 'NODE_COMPILE_CACHE'])('%s chooses another place', (variable) => {
-    const [HOME, other] = [makeFolder(), makeFolder()];
+    const [HOME, other] = [makeFolder(), join(makeFolder(), 'new')];
     expect(start({ HOME, [variable]: other })).toMatchObject(PRINTED);
     expect(readdirSync(HOME)).toEqual([]);
     expect(filesIn(other)).not.toEqual([]);
