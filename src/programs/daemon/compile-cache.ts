@@ -5,14 +5,16 @@
  * where another user could put files as soon as the system has cleaned it. So the cache is in a folder that nobody else can write
  * or replace. Without such a folder, the program compiles its code as usual and says nothing.
  *
- * Node never deletes from its cache. So each installation has a subfolder, and a new one removes the oldest.
+ * Node never deletes from its cache, and takes the last free bytes of a disk. So each installation has a subfolder, a new one
+ * removes the oldest, and a disk that is nearly full is left to the data.
  */
-import { existsSync, mkdirSync, readdirSync, rmSync, statSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, rmSync, statfsSync, statSync } from 'node:fs';
 import module from 'node:module';
 import { homedir } from 'node:os';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, isAbsolute, join } from 'node:path';
 
 const INSTALLATIONS_MAX = 8;
+const FREE_BYTES_MIN = 256 * 1024 * 1024;
 const WRITABLE_BY_OTHERS = 0o022;
 
 /** Call this before the program is imported. Where one of Node's own variables is set, Node follows that. */
@@ -23,7 +25,10 @@ export function useCompileCache(): void {
     // systemd names a folder for a service, whose user may have no home.
     const parent = CACHE_DIRECTORY?.split(':')[0] || XDG_CACHE_HOME || privateFolderIn(homedir(), '.cache');
     if (!existsSync(parent)) privateFolderIn(dirname(parent), basename(parent));
+    const { bavail, bsize } = statfsSync(parent);
+    if (bavail * bsize < FREE_BYTES_MIN) return;
     module.enableCompileCache(installationIn(privateFolderIn(parent, 'slotcache-code')));
+    removeLeftovers(module.getCompileCacheDir()!);
   } catch {
     // The folder is unfit, or this is Deno, which has no such cache.
   }
@@ -39,6 +44,7 @@ function privateFolderIn(parent: string, name: string): string {
 }
 
 function demandPrivate(path: string): void {
+  if (!isAbsolute(path)) throw new Error(`${path} would be another folder at each start`);
   const { mode, uid } = statSync(path);
   // Windows has no such owners and modes.
   if (process.geteuid === undefined) return;
@@ -57,4 +63,9 @@ function installationIn(folder: string): string {
     .sort((a, b) => statSync(b).mtimeMs - statSync(a).mtimeMs);
   for (const path of others.slice(INSTALLATIONS_MAX - 1)) rmSync(path, { recursive: true, force: true });
   return own;
+}
+
+/** Node leaves its temporary file when a write fails, as under a quota. Only those files have a dot in their names. */
+function removeLeftovers(folder: string): void {
+  for (const name of readdirSync(folder)) if (name.includes('.')) rmSync(join(folder, name), { force: true });
 }

@@ -30,8 +30,8 @@ export function nodeFlags(cores = availableParallelism(), nodeOptions = process.
 
 /** Sets the flags of V8 that every daemon runs with. */
 export function tuneV8(): void {
-  // Compiled code is valid only with the same flags, and the next start loads its code before it sets them. Node would write
-  // the cache when the process ends, and keep it in memory until then. Deno lacks this function.
+  // The program is loaded by now. Node would keep its compiled code in memory until the process ends, and a kill would lose
+  // it. Deno lacks this function.
   module.flushCompileCache?.();
   // Keeps warmed-up code compiled. By default V8 drops the bytecode of functions that were not called for a
   // while. The next call, such as a save after a quiet minute, would then take a millisecond longer.

@@ -50,13 +50,15 @@ describe.skipIf(process.platform === 'win32')('the compile cache', () => {
     expect(new Set(verdicts)).toEqual(new Set(['accepted']));
   });
 
-  test('damaged files change nothing', () => {
+  test('damaged files change nothing, and those of a write that has failed are removed', () => {
     const HOME = makeFolder();
     start({ HOME });
     const files = filesIn(HOME);
     expect(files).not.toEqual([]);
     files.forEach((file, i) => writeFileSync(file, i % 2 === 0 ? '' : readFileSync(file).fill(7, 100)));
+    writeFileSync(`${files[0]}.Ec6Qtp`, '');
     expect(start({ HOME })).toMatchObject(PRINTED);
+    expect(filesIn(HOME).sort()).toEqual(files.sort());
   });
 
   test('a new installation removes all but the seven newest of the others', () => {
@@ -91,6 +93,20 @@ describe.skipIf(process.platform === 'win32')('the compile cache', () => {
     const before = filesIn(HOME);
     expect(start({ HOME })).toMatchObject(PRINTED);
     expect(filesIn(HOME)).toEqual(before);
+  });
+
+  test('a relative path is not used', () => {
+    const cwd = makeFolder();
+    const env = { XDG_CACHE_HOME: '.' };
+    expect(spawnSync(process.execPath, [SERVER, '--version'], { cwd, env, encoding: 'utf8' })).toMatchObject(PRINTED);
+    expect(readdirSync(cwd)).toEqual([]);
+  });
+
+  test('a disk that is nearly full is left alone', () => {
+    const HOME = makeFolder();
+    const small = "process.getBuiltinModule('fs').statfsSync = () => ({ bavail: 255, bsize: 2 ** 20 })";
+    expect(start({ HOME }, ['--import', `data:text/javascript,${small}`, SERVER, '--version'])).toMatchObject(PRINTED);
+    expect(filesIn(HOME)).toEqual([]);
   });
 
   test('a missing home is not made', () => {
