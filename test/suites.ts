@@ -54,7 +54,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'nodes/proxy/gateway': 'cluster key-prefix middleware read-through tenant-cluster tenant-limits tenants',
   'nodes/raft-service': 'service',
   'nodes/server':
-    'catching-up command-limits compaction confirmers disk-backlog downgrader effects eviction hostile memory-account memory-usage persistence-crash replication-master replication-replica retained-data',
+    'catching-up command-limits compaction confirmers disk-backlog downgrader effects eviction held-replies hostile memory-account memory-usage persistence-crash replication-master replication-replica retained-data',
   'nodes/server/direct': 'absences changes direct-port messages protocol topology',
   'nodes/server/embedded': 'cache',
   'nodes/server/persistence': 'append-only failures load-room redis',

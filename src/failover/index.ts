@@ -3,6 +3,7 @@
  * pure rules; time is passed in. `Detector` judges health, `LeaseTable` records leases, `FailoverMachine` controls
  * one change of master, and evidence.ts lists the rules that decide about a master.
  */
+export { confirmedByCount, confirmedByRecords, wantedConfirmers } from './confirmation';
 export type { Copy } from './copies';
 export { Detector, type DownReason } from './detector';
 export { isRestarted, type Confirmers, type GroupEvidence, type MemberEvidence, type Trouble } from './evidence';

@@ -9,6 +9,8 @@
  * A member that has restarted is not in sync, whatever it had before. The exception is a master that stopped cleanly.
  * The model is Kafka's set of in-sync replicas with KIP-966.
  *
+ * That is the rule for `write-quorum 0`. Each kind of that setting has one, and confirmation.ts has its counterpart.
+ *
  * With `write-quorum k`, a replica in sync is not enough, because the last confirmed write may be on k others. So fewer
  * than k replicas may be unaccounted for, and no priority outranks an offset. Then none of them needs to be in sync, either.
  *
@@ -47,12 +49,69 @@ export interface Succession {
   readonly copies: Copies;
 }
 
+/** What a kind of `write-quorum` demands before a group goes on. */
+interface Rule {
+  /** Whether a silent member without files is waited for without a limit. */
+  readonly losesNothing: boolean;
+  /** Whether `failover-wait-ms` ends the wait. */
+  readonly hasWaitLimit: boolean;
+  /** Whether a replica may confirm writes although the config servers believe that it has been left behind. */
+  readonly countsAnyReplica: boolean;
+  /**
+   * Whether the members that have answered have all that was promised.
+   * @param unaccounted the replicas that may have had more than they show now
+   */
+  isCovered(group: DataEvidence, copies: Copies, unaccounted: readonly NamedStatus[]): boolean;
+  /**
+   * Returns the copies that have enough data.
+   * @param promotable newest first
+   */
+  fitting(promotable: readonly Copy[], group: DataEvidence, copies: Copies, acceptsLoss: boolean): Copy[];
+}
+
+const RULES = {
+  none: {
+    losesNothing: false,
+    hasWaitLimit: true,
+    countsAnyReplica: false,
+    isCovered: (group, copies, unaccounted) => hasCopyInSync(copies) && !hasUnrecordedConfirmer(group, unaccounted),
+    fitting: fittingByPriority,
+  },
+  count: {
+    losesNothing: true,
+    hasWaitLimit: false,
+    countsAnyReplica: true,
+    isCovered: (group, copies, unaccounted) =>
+      (unaccounted.length < group.writeQuorum || isFailpointOn('quorum-not-awaited')) &&
+      (hasCopyInSync(copies) || hasAllAcknowledged(group, copies)),
+    fitting: (promotable, _, copies, acceptsLoss) => newestOf(promotable, copies, acceptsLoss),
+  },
+  auto: {
+    losesNothing: true,
+    hasWaitLimit: true,
+    countsAnyReplica: false,
+    isCovered: (group, copies) => copies.all.some((copy) => hasAllConfirmed(copy, group, copies)),
+    fitting: (promotable, group, copies, acceptsLoss) =>
+      newestOf(promotable, copies, acceptsLoss || promotable.some((copy) => hasAllConfirmed(copy, group, copies))),
+  },
+} satisfies Record<string, Rule>;
+
+/** A record of confirmers outlasts a change to a number by a moment, so the number decides. */
+function ruleOf({ confirmers, writeQuorum }: DataEvidence): Rule {
+  if (writeQuorum > 0) return RULES.count;
+  return confirmers == null || isFailpointOn('confirmer-not-awaited') ? RULES.none : RULES.auto;
+}
+
 export function successionOf(group: DataEvidence, rules: SuccessionRules): Succession {
+  const rule = ruleOf(group);
   const copies = new Copies(group, rules.sinceMs);
-  const acceptsLoss = rules.isForced === true || (rules.isOverdue === true && group.writeQuorum === 0);
-  const awaited = acceptsLoss || isFailpointOn('absent-members-ignored') ? [] : awaitedOf(group, copies);
+  const acceptsLoss = rules.isForced === true || (rules.isOverdue === true && rule.hasWaitLimit);
+  const awaited = acceptsLoss || isFailpointOn('absent-members-ignored') ? [] : awaitedOf(rule, group, copies);
   const promotable = copies.all.filter((copy) => isPromotable(copy, group, copies, rules));
-  const fit = awaited.length > 0 ? [] : withEnoughData(promotable, group, copies, acceptsLoss);
+  const fit =
+    awaited.length > 0
+      ? []
+      : (promisedBy(promotable, group, copies) ?? rule.fitting(promotable, group, copies, acceptsLoss));
   const master = fit.find((copy) => copy === copies.master) ?? null;
   const replica = preferredOf(fit.filter((copy) => copy !== master));
   // A replica that has kept running knows which interrupted writes have run. If all have restarted, the roles stay.
@@ -61,33 +120,25 @@ export function successionOf(group: DataEvidence, rules: SuccessionRules): Succe
   return { successor: keepsRoles ? master : (replica ?? master), awaited, copies };
 }
 
-function awaitedOf(group: DataEvidence, copies: Copies): string[] {
-  const { master, replicas, writeQuorum } = group;
+function awaitedOf(rule: Rule, group: DataEvidence, copies: Copies): string[] {
+  const { master, replicas } = group;
   if (copies.master?.isInSync === true) return [];
   const best = copies.all.at(0);
   const mayHaveGotMore = ({ hasAtMost, isGone, isReachable }: NamedStatus): boolean => {
     // A silent replica may have returned to its master unseen, and confirmed a write.
-    const isCertain = writeQuorum === 0 || isGone === true || isReachable;
+    const isCertain = !rule.countsAnyReplica || isGone === true || isReachable;
     return !hasAtMost || !isCertain || best === undefined || !copies.reaches(best, hasAtMost);
   };
   const isWitness = ({ id }: NamedStatus): boolean => copies.all.some((one) => one.memberId === id && !one.isRestarted);
   const unaccounted = replicas.filter((member) => !isWitness(member) && (member.isConfirmer || mayHaveGotMore(member)));
-  const hasQuorum =
-    writeQuorum === 0
-      ? !hasUnrecordedConfirmer(group, unaccounted)
-      : unaccounted.length < writeQuorum || isFailpointOn('quorum-not-awaited');
-  const isCovered = isConfirming(group)
-    ? copies.all.some((copy) => hasAllConfirmed(copy, group, copies))
-    : hasQuorum && (copies.all.some(({ isInSync }) => isInSync) || hasAllAcknowledged(group, copies));
-  if (isCovered) return [];
+  if (rule.isCovered(group, copies, unaccounted)) return [];
   return [master, ...unaccounted]
-    .filter((member) => copies.absent.includes(member) && mayBringData(member, writeQuorum > 0 || isConfirming(group)))
+    .filter((member) => copies.absent.includes(member) && mayBringData(member, rule.losesNothing))
     .map(({ id }) => id);
 }
 
-/** Whether the master had `write-quorum auto`. A record outlasts a change to a number by a moment. */
-function isConfirming({ confirmers, writeQuorum }: DataEvidence): boolean {
-  return confirmers != null && writeQuorum === 0 && !isFailpointOn('confirmer-not-awaited');
+function hasCopyInSync({ all }: Copies): boolean {
+  return all.some(({ isInSync }) => isInSync);
 }
 
 function hasUnrecordedConfirmer({ confirmers }: DataEvidence, replicas: readonly NamedStatus[]): boolean {
@@ -97,7 +148,7 @@ function hasUnrecordedConfirmer({ confirmers }: DataEvidence, replicas: readonly
 /** Whether the confirmers prove that this copy has each acknowledged write. */
 function hasAllConfirmed(copy: Copy, group: DataEvidence, copies: Copies): boolean {
   const { confirmers, lastSeen, master, replicas } = group;
-  if (!isConfirming(group) || confirmers!.runIds.length === 0) return false;
+  if (confirmers!.runIds.length === 0) return false;
   // A process that has restarted, or has given its data up for a snapshot, no longer knows what it has confirmed.
   const isMatched = (runId: string): boolean =>
     copies.all.some(
@@ -115,11 +166,10 @@ function hasAllConfirmed(copy: Copy, group: DataEvidence, copies: Copies): boole
  * Under a quorum, a replica that was cut off has missed only writes that others have confirmed, or that nobody was promised.
  * The quorum may be younger than the data, so the best copy must also reach what the master has last called acknowledged.
  */
-function hasAllAcknowledged({ floor, master, masterRunId, writeQuorum }: DataEvidence, copies: Copies): boolean {
+function hasAllAcknowledged({ floor, master, masterRunId }: DataEvidence, copies: Copies): boolean {
   const { report } = master;
   const best = copies.all.at(0);
-  if (writeQuorum === 0 || best === undefined || report?.runId !== masterRunId || report.role !== 'master')
-    return false;
+  if (best === undefined || report?.runId !== masterRunId || report.role !== 'master') return false;
   const isWhole = copies.all.every(({ isHealthy }) => isHealthy);
   return isWhole && copies.reaches(best, { stream: report.stream, offset: promisedOffset(report, floor) });
 }
@@ -138,25 +188,31 @@ function isPromotable(copy: Copy, group: DataEvidence, copies: Copies, rules: Su
   return (copy.priority > 0 || copy.memberId === rules.target) && isWithinLagLimit(copy, limit);
 }
 
-/** @param promotable newest first */
-function withEnoughData(
+/** A master that still answers says itself which writes a successor must have. Returns null if that decides nothing. */
+function promisedBy(promotable: readonly Copy[], group: DataEvidence, { master }: Copies): Copy[] | null {
+  if (master?.runId !== group.masterRunId) return null;
+  const whole = reaching(promotable, { ...master, offset: promisedOffset(group.master.report!, group.floor) });
+  return whole.length > 0 ? whole : null;
+}
+
+/** @param isEnough whether the best promotable copy suffices, even if a member that cannot be promoted has more */
+function newestOf(promotable: readonly Copy[], copies: Copies, isEnough: boolean): Copy[] {
+  return reaching(promotable, isEnough ? promotable[0] : copies.all[0]);
+}
+
+function reaching(promotable: readonly Copy[], least: Copy): Copy[] {
+  return promotable.filter((copy) => compareCopies(copy, least) >= 0);
+}
+
+function fittingByPriority(
   promotable: readonly Copy[],
   group: DataEvidence,
   copies: Copies,
   acceptsLoss: boolean,
 ): Copy[] {
-  const { master } = copies;
-  const reaching = (least: Copy): Copy[] => promotable.filter((copy) => compareCopies(copy, least) >= 0);
-  if (master?.runId === group.masterRunId) {
-    // The master itself says which writes a successor must have.
-    const whole = reaching({ ...master, offset: promisedOffset(group.master.report!, group.floor) });
-    if (whole.length > 0) return whole;
-  }
-  const inSync = promotable.filter((copy) => copy !== master && copy.isInSync);
-  const mayLag = inSync.length > 0 && group.writeQuorum === 0 && !isConfirming(group);
-  const isEnough = mayLag || acceptsLoss || promotable.some((copy) => hasAllConfirmed(copy, group, copies));
-  const newest = reaching(isEnough ? promotable[0] : copies.all[0]);
-  if (!mayLag || hasUnrecordedConfirmer(group, group.replicas)) return newest;
+  const inSync = promotable.filter((copy) => copy !== copies.master && copy.isInSync);
+  const newest = newestOf(promotable, copies, acceptsLoss || inSync.length > 0);
+  if (hasUnrecordedConfirmer(group, group.replicas)) return newest;
   // Among replicas in sync the priority decides, as in Redis. But none of them wins against more data from a restart.
   const rival = promotable.find((copy) => !inSync.includes(copy));
   const unbeaten = inSync.filter((copy) => rival === undefined || compareCopies(copy, rival) >= 0);

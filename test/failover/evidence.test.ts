@@ -1,94 +1,16 @@
 /** The tables "When a master is replaced" and "Who becomes the master" of docs/reference/guarantees.md, row by row. */
 import { expect, test } from 'vitest';
-import {
-  successionOf,
-  verdictOn,
-  withFork,
-  type GroupEvidence,
-  type MemberEvidence,
-  type MemberReport,
-} from '../../src/failover';
+import { successionOf, verdictOn, withFork, type GroupEvidence } from '../../src/failover';
+import { evidenceOf, GONE, RESTARTED, SILENT, type Member } from './evidence';
 
-type Member = Partial<MemberEvidence & MemberReport>;
 type Row = [title: string, members: Member[], expected: string, group?: Partial<GroupEvidence>];
 
-const SILENT: Member = {
-  isReachable: false,
-  isDown: true,
-  isObjectivelyDown: true,
-  isResponsive: false,
-  answersWithoutMaster: false,
-};
-const GONE: Member = { ...SILENT, isGone: true, isRefusing: true };
-const RESTARTED: Member = { runId: 'second', role: 'master', isPending: true, isLinkUp: false, linkDownSeconds: -1 };
 const CLEAN: Member = { ...RESTARTED, cleanRunIds: ['run a'] };
 const EMPTY: Member = { ...RESTARTED, stream: 'new', offset: 0, hasKeys: false };
 const STALE: Member = { isOutOfSync: true, isLinkUp: false, offset: 50 };
 const LEFT_AT_50 = { hasAtMost: { stream: 's', offset: 50 } };
 const CONFIRMER: Member = { isConfirmer: true };
 const QUORUM = { writeQuorum: 1 };
-
-/** The members are `a`, `b` and `c`. The first is the master, and all have 100 bytes of the stream `s`. */
-function evidenceOf(members: Member[], group: Partial<GroupEvidence> = {}): GroupEvidence {
-  const [master, ...replicas] = members.map((changes, i): MemberEvidence => {
-    const id = 'abc'[i];
-    const report: MemberReport = {
-      runId: `run ${id}`,
-      role: i === 0 ? 'master' : 'replica',
-      priority: 100,
-      hasKeys: true,
-      stream: 's',
-      offset: 100,
-      formerStream: '',
-      formerOffset: -1,
-      masterHost: '',
-      masterPort: 0,
-      isLinkUp: i > 0,
-      linkDownSeconds: 0,
-      isSyncing: false,
-      isLoading: false,
-      isPending: false,
-      ...changes,
-    };
-    return {
-      id,
-      report,
-      askedMs: 0,
-      runSinceMs: 0,
-      fencedEpoch: 0,
-      trouble: null,
-      isAccepted: true,
-      isConfirmed: true,
-      isReachable: true,
-      isResponsive: true,
-      reachesLeader: true,
-      answersWithoutMaster: true,
-      isDown: false,
-      isObjectivelyDown: false,
-      isRefusing: false,
-      ...changes,
-    };
-  });
-  return {
-    nowMs: 0,
-    master,
-    masterRunId: 'run a',
-    replicas,
-    floor: null,
-    lastSeen: null,
-    isPaused: false,
-    lineage: ['old', 's'].map((stream) => ({ stream, since: 0 })),
-    writeQuorum: 0,
-    lagLimitBytes: 0,
-    unwritableAfterMs: 5000,
-    waitLimitMs: 0,
-    hasEnded: false,
-    hasGroupLeases: true,
-    usesGroupLease: false,
-    isSelfFencing: true,
-    ...group,
-  };
-}
 
 test.each<Row>([
   ['is well', [{}, {}], 'stays'],

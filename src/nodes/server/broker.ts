@@ -64,6 +64,8 @@ export class Broker {
   private first: FirstMessages | null = null;
   /** The only receiver, while the first messages are repeated. */
   private latecomer: Session | null = null;
+  private isOnlyCounting = false;
+  private readonly publishEvent = (channel: Bytes, event: Bytes): number => this.publish('channel', channel, event);
 
   constructor(
     private readonly node: DataNode,
@@ -180,6 +182,22 @@ export class Broker {
     return this.distribute(kind, channel, message, isForAll);
   }
 
+  /** Publishes a keyspace event, as soon as the write that it tells of is safe. */
+  announce(channel: Bytes, event: Bytes): void {
+    const { heldMessages } = this.node;
+    if (!heldMessages.holds(true)) this.publishEvent(channel, event);
+    else if (this.first !== null || this.count('channel', channel, event, true) > 0)
+      heldMessages.add(channel, event, this.publishEvent);
+  }
+
+  /** Returns what `publish` would return now. */
+  count(kind: 'channel' | 'shard', channel: Bytes, message: Bytes, isForAll: boolean): number {
+    this.isOnlyCounting = true;
+    const count = this.distribute(kind, channel, message, isForAll);
+    this.isOnlyCounting = false;
+    return count;
+  }
+
   private distribute(kind: 'channel' | 'shard', channel: Bytes, message: Bytes, isForAll: boolean): number {
     const { buffer, start, end } = channel;
     const topics = this.topics[kind];
@@ -230,7 +248,7 @@ export class Broker {
     message: Bytes,
   ): void {
     const { latecomer } = this;
-    if (latecomer !== null && !receivers.has(latecomer)) return;
+    if (this.isOnlyCounting || (latecomer !== null && !receivers.has(latecomer))) return;
     const writer = this.pushes.begin(latecomer === null ? receivers : new Set([latecomer]));
     writer.push(pattern === null ? 3 : 4);
     replyBulk(writer, type);

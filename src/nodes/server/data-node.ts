@@ -56,6 +56,8 @@ import { Replication } from './replication/replication';
 import type { WriteQuorum } from './replication/write-quorum';
 import { DiskHold } from './replies/disk-hold';
 import { isOverOutputLimit } from './replies/output-limits';
+import { HeldMessages } from './replies/held-messages';
+import { HeldPops } from './replies/held-pops';
 import { Pushes } from './replies/pushes';
 import { ReplyGate } from './replies/reply-gate';
 import { Scripting } from './scripts/scripting';
@@ -155,6 +157,8 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
   readonly proxySessions: ProxySessions = new ProxySessions(this);
   readonly pushes: Pushes = new Pushes(this);
   readonly broker: Broker = new Broker(this, this.pushes);
+  readonly heldPops: HeldPops = new HeldPops(this);
+  readonly heldMessages: HeldMessages = new HeldMessages(this);
   readonly keyEvents: KeyEvents;
   readonly tracing: Tracing;
   readonly keySizes: KeySizes = new KeySizes(this);

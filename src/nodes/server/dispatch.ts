@@ -43,6 +43,7 @@ import {
   DEBUG_NOT_ALLOWED,
   execAborted,
   FOR_SUBSCRIBERS,
+  IS_POP,
   NOT_IN_TRANSACTION,
   notForSubscribers,
 } from '../../parts/sessions';
@@ -403,6 +404,8 @@ export class Dispatch {
         if (hasPropagated) quorum?.keys.addCommand(spec, args, journal.offset);
         if (hasWritten) this.holdReply(session, repliesBefore);
         else if (quorum !== null && quorum.keys.hasAny) this.holdIfUnconfirmed(session, spec, args, repliesBefore);
+        if (IS_POP[spec.id] && hasChanged && quorum !== null && this.call.mayBlock)
+          node.heldPops.add(session, spec, args, repliesBefore);
       }
     }
     if (this.compression.isBehind) this.compression.catchUp();

@@ -609,6 +609,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.stopWaiting();
     this.closing = true;
     this.isKilled = true;
+    this.node.heldPops.putBack(this);
     this.dropReplies();
     this.connection.destroy();
   }
@@ -627,6 +628,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   /** ioredis leaves a former master in this way, and sends each command again whose reply it does not get. */
   inputEnded(): boolean {
     if (!this.isAtDirectPort) return false;
+    if (!this.hasInputEnded) this.node.heldPops.clientLeft(this);
     this.hasInputEnded = true;
     if (this.deferral === null) this.closeWhenAnswered();
     return true;
@@ -646,6 +648,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.stopWaiting();
     this.closing = true;
     this.parser.stop();
+    this.node.heldPops.clientLeft(this);
     this.dropReplies();
     this.endTransaction();
     if (this.isReplica) this.node.replication.syncs.disconnected(this.feed!);
@@ -656,6 +659,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.out.clear();
     this.heldPushes?.clear();
     this.replyHold?.byReplicas.clear();
+    this.replyHold?.pops.clear();
   }
 
   /** The line of CLIENT LIST. */

@@ -37,7 +37,7 @@ interface KeyEventsHost {
   readonly states: { readonly isLoading: boolean };
   readonly broker: {
     readonly hasSubscribers: boolean;
-    publish(kind: 'channel', channel: Bytes, message: Bytes): number;
+    announce(channel: Bytes, event: Bytes): void;
   };
 }
 
@@ -127,7 +127,7 @@ export class KeyEvents {
     const length = prefix.length + end - start;
     const bytes = length <= KEPT_BYTES ? this.kept : Buffer.allocUnsafe(length);
     copyBytes(buffer, start, end, bytes, writeString(prefix, bytes, 0));
-    this.node.broker.publish('channel', this.channel.set(bytes, 0, length), message);
+    this.node.broker.announce(this.channel.set(bytes, 0, length), message);
   }
 
   private configure(letters: string): void {

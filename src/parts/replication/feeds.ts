@@ -14,6 +14,7 @@
  * online is sent exactly the bytes from the offset at which it was attached.
  */
 import { ascii, type World } from '../../base';
+import { confirmedByCount } from '../../failover';
 import { encodeCommand } from '../../resp';
 import type { Journal, JournalSink } from '../../storage';
 import { Backlog } from './backlog';
@@ -375,10 +376,7 @@ export class Feeds implements JournalSink {
 
   /** Returns the highest offset that so many replicas have acknowledged; 0 if fewer are online. */
   offsetAcknowledgedBy(count: number): number {
-    let highest = 0;
-    for (const { ackedOffset } of this.all)
-      if (ackedOffset > highest && this.countAcknowledged(ackedOffset) >= count) highest = ackedOffset;
-    return highest;
+    return confirmedByCount(count, this.all);
   }
 
   /** Returns how many replicas have everything up to this offset on disk. */

@@ -42,6 +42,7 @@ export {
   writeProxyAnswer,
   writeServerAnswer,
   type Duty,
+  type ConfirmerCandidate,
   type ServerLeaseAnswer,
 } from './lease-answer';
 export {

@@ -53,6 +53,8 @@ export interface ConfirmerCandidate {
   readonly rank: number;
   /** Whether the config servers count it as in sync. */
   readonly isInSync: boolean;
+  /** Whether both it and the master have a zone, and these differ. A leader of 0.6.0 never says so. */
+  readonly isInOtherZone: boolean;
 }
 
 export interface ProxyLeaseAnswer {
@@ -86,7 +88,11 @@ export const PROMOTED_ALONE = 1;
 export function writeServerAnswer(answer: ServerLeaseAnswer): readonly (string | number)[] {
   const { leaseMs, viewVersion, duty, group, epoch, host, port, forkStream, forkOffset, cluster } = answer;
   const { candidates, clusterMs = 0, confirmersNumber = 0, isBehind = false } = answer;
-  const listed = candidates?.map(({ isInSync, rank, runId }) => `${runId}:${rank}:${Number(isInSync)}`).join(' ');
+  const listed = candidates
+    ?.map(
+      ({ isInOtherZone, isInSync, rank, runId }) => `${runId}:${rank}:${Number(isInSync)}${isInOtherZone ? '+' : ''}`,
+    )
+    .join(' ');
   const extras = [Number(isBehind), clusterMs, confirmersNumber, ...(listed === undefined ? [] : [listed])];
   while (extras.at(-1) === 0) extras.pop();
   return [
@@ -129,10 +135,11 @@ export function readServerAnswer(values: readonly Reply[]): ServerLeaseAnswer | 
 }
 
 function candidatesIn(text: string): ConfirmerCandidate[] {
-  return Array.from(text.matchAll(/(\w+):(\d+):([01])/g), ([, runId, rank, isInSync]) => ({
+  return Array.from(text.matchAll(/(\w+):(\d+):([01])(\+?)/g), ([, runId, rank, isInSync, isInOtherZone]) => ({
     runId,
     rank: Number(rank),
     isInSync: isInSync === '1',
+    isInOtherZone: isInOtherZone === '+',
   }));
 }
 

@@ -276,7 +276,10 @@ export class Cluster<Swarm extends Layout = Layout> {
     await this.waitOut(() => (this.leader !== undefined && this.state.level > 0 ? null : 'no leader'), 5000);
     for (const [name, value] of Object.entries(layout.settings)) await this.ask('SET', name, value);
     for (const group of this.groups) await this.ask('GROUP', 'CREATE', group);
-    for (const { group, port } of servers) await this.ask('GROUP', 'ADD', group, HOST, port);
+    for (const { group, layout, port } of servers) {
+      const zone = layout.zones?.[(port % 10) - 1];
+      await this.ask('GROUP', 'ADD', group, HOST, port, ...(zone === undefined ? [] : ['ZONE', zone]));
+    }
     await this.ask('SLOTS', 'SPREAD', ...layout.owners);
     for (const each of this.all.slice(configs.length + servers.length)) each.start();
     await this.recover();

@@ -198,6 +198,8 @@ export interface GroupLayout {
   /** Whether they have `write-quorum 0` otherwise, in place of the default. A failover may then lose acknowledged writes. */
   readonly isAsynchronous?: boolean;
   readonly aheadMs?: number;
+  /** The zone of each member. */
+  readonly zones?: readonly string[];
 }
 
 export function hasDefaultQuorum({ hasQuorum, isAsynchronous }: GroupLayout): boolean {

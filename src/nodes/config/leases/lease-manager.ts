@@ -172,14 +172,15 @@ export class LeaseManager implements ControlPart {
   }
 
   /** The replicas that may confirm writes. */
-  private candidatesIn({ members }: Group): ServerLeaseAnswer['candidates'] {
+  private candidatesIn({ master, members }: Group): ServerLeaseAnswer['candidates'] {
     const { host, monitor } = this;
-    const replicas = members.filter(({ role }) => role === 'replica').map(({ id }) => ({ id, info: monitor.info(id) }));
-    return replicas.flatMap(({ id, info }) => {
+    const replicas = members.filter(({ role }) => role === 'replica');
+    return replicas.flatMap(({ id, zone }) => {
       const { gap, runId } = host.state.members.get(id)!;
-      const priority = info?.report.priority ?? DEFAULT_PRIORITY;
+      const priority = monitor.info(id)?.report.priority ?? DEFAULT_PRIORITY;
       const rank = monitor.clocks.isWrong(id) ? Number.MAX_SAFE_INTEGER : priority;
-      return priority === 0 || runId === '' ? [] : { runId, rank, isInSync: gap === undefined };
+      const isInOtherZone = zone !== '' && !['', zone].includes(master?.zone ?? '');
+      return priority === 0 || runId === '' ? [] : { runId, rank, isInSync: gap === undefined, isInOtherZone };
     });
   }
 

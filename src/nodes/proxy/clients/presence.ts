@@ -85,11 +85,11 @@ export class Presence {
     this.isBackedUp = this.session.isDeferred && this.session.flow.isBackedUp;
   }
 
-  /** The client sends no more. */
-  noteEnd(): void {
+  /** The client sends no more. Unless its connection is closed, it may still wait for its replies. */
+  noteEnd(isClosed: boolean): void {
     if (this.hasInputEnded) return;
     this.hasInputEnded = true;
-    this.node.delays.clientLeft(this.session);
+    this.node.delays.clientLeft(this.session, isClosed);
   }
 
   /** The writes that the client has sent so far are late. */

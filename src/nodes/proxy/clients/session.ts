@@ -684,7 +684,7 @@ export class Session extends ClientState implements ConnectionHandler {
 
   /** ioredis leaves a former master in this way, and sends each command again whose reply it does not get. */
   inputEnded(): boolean {
-    this.presence.noteEnd();
+    this.presence.noteEnd(false);
     if (this.blocked !== null || (this.isIdle && this.unsentBytes === 0)) return false;
     if (this.phase === 'open') this.phase = 'ended';
     this.node.beginTurn();
@@ -695,7 +695,7 @@ export class Session extends ClientState implements ConnectionHandler {
   /** The connection has ended. */
   closed(): void {
     if (this.phase === 'closed') return;
-    this.presence.noteEnd();
+    this.presence.noteEnd(true);
     this.phase = this.hasCommandsLeft ? 'gone' : 'closed';
     if (this.isGone) return this.drained();
     this.parser.stop();

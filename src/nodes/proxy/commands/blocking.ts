@@ -7,34 +7,30 @@
  *
  * Where a server cannot unblock a command, the wait is divided into *slices*, each of which is a command with a short timeout.
  */
-import { ascii, Bytes, EMPTY_BUFFER, isFailpointOn, parseIntegerAt } from '../../../base';
+import { ascii, Bytes, EMPTY_BUFFER, isFailpointOn } from '../../../base';
 import { findKeys, KeyPositions, timeoutMsOf, timeoutMsOfSeconds, type CommandSpec } from '../../../commands';
 import { blockTimeoutAt, placesOf, type Place } from '../../../parts/places';
-import { BatchedCommand, encodeCommand, replyTypes, type ReceivedCommand } from '../../../resp';
+import { IS_POP } from '../../../parts/sessions';
+import { BatchedCommand, type ReceivedCommand } from '../../../resp';
 import { mayHaveFailedOver, type Group } from '../../../slots';
 import type { BlockingTask, Session } from '../clients/session';
-import type { ReplyReceiver } from '../clients/ticket';
 import { reencode } from '../clients/well-formed';
 import type { ProxyNode } from '../proxy-node';
 import { afterAwake } from '../servers/patience';
 import type { Locator, PinnedLink } from '../servers/pinned-pool';
 import { contentOf, elementsOf, errorLine, errorTextOf, isError, isNull } from '../servers/replies';
 import { mayPass, NOT_RUN, RETRY_AFTER_MS } from '../servers/retries';
-import { eachElement } from './elements';
 import type { LocalCall } from './local-call';
+import { putBack } from './put-back';
 
 /** How long the reply for a client that has disconnected is awaited. */
 const ABANDONED_MS_MAX = 1000;
-/** A pop may have more elements than a command may have arguments. So they are put back in commands of so many words. */
-const RESTORED_WORDS_MAX = 4096;
 /** One byte for the length, and the longest id of a stream entry. */
 const ID_BYTES = 42;
 /** A switch of a dual write waits for the end of a slice. */
 const SLICE_MS = 250;
 /** The position of the timeout, if it is not the last argument. */
 const TIMEOUT_AT: Readonly<Record<string, number>> = { BLMOVEM: 5, BLMPOP: 1, BZMPOP: 1 };
-/** The commands whose elements can be put back. */
-const POPS = /POP(?:MIN|MAX)?$/;
 const keyPositions = new KeyPositions();
 
 export function block(call: LocalCall): void {
@@ -99,7 +95,7 @@ class BlockedCommand implements BlockingTask {
   }
 
   get isIrrevocable(): boolean {
-    return this.isSent && this.spec.isWrite && !POPS.test(this.spec.name);
+    return this.isSent && this.spec.isWrite && !IS_POP[this.spec.id];
   }
 
   attempt(): void {
@@ -177,7 +173,7 @@ class BlockedCommand implements BlockingTask {
     this.link = null;
     if (session.isClosed) {
       link.close();
-      return restorePopped(node, this.places, session, reply, inverseOf(this.spec, this.args, reply));
+      return putBack(node, this.places, session, this.spec, this.args, reply);
     }
     node.pinned.release(link);
     if (!mayRepeat) {
@@ -247,72 +243,6 @@ class LastIds {
   private *unresolved(): Generator<number, undefined> {
     for (let at = this.first; at < this.args.argc; at++)
       if (isWord(this.args, at, '$') && this.at(at) === null) yield at;
-  }
-}
-
-/**
- * Puts back what a blocking command has popped for a client that disconnected before it could get the reply.
- *
- * BLMOVE and XREADGROUP need nothing: their elements are still in the other list, or pending.
- */
-function restorePopped(
-  node: ProxyNode,
-  places: readonly Place[],
-  { database, reply: { protocol } }: Session,
-  reply: Uint8Array,
-  inverse: readonly Uint8Array[],
-): void {
-  if (inverse.length === 0) return;
-  const key = contentOf(elementsOf(reply)[0]);
-  const slot = node.route.rules.slotOf(key, 0, key.length);
-  // A custom gateway may have chosen another slot, which all keys then share.
-  const own = [places.find((place) => place.slot === slot) ?? places[0]];
-  const report = (reason: string): void =>
-    node.world.log('warning', `An element that was popped for a client that has left is lost: ${reason}`);
-  const take: ReplyReceiver['take'] = (_part, buffer, start, end) => {
-    if (buffer[start] === replyTypes.ERROR) report(errorTextOf(buffer.subarray(start, end)));
-  };
-  const send = (): void => {
-    const master = node.dispatch.placement.serverOf(own, database, protocol);
-    if (master?.isReady === true) {
-      master.begin(database);
-      master.expectFor({ session: null, take }, 0, 0, inverse.length);
-      for (const message of inverse) master.out.constant(message);
-    } else if (master?.isParking === true) {
-      master.commandWaits();
-      node.world.timers.after(RETRY_AFTER_MS, send);
-    } else {
-      report(master?.refusal() ?? node.noOwner);
-    }
-  };
-  send();
-}
-
-/** The commands that undo a pop with this reply; none if nothing was popped. */
-function inverseOf({ name }: CommandSpec, args: ReceivedCommand, reply: Uint8Array): Uint8Array[] {
-  const [key, ...popped] = POPS.test(name) ? elementsOf(reply) : [];
-  if (popped.length === 0) return [];
-  const isLeft =
-    name === 'BLMPOP'
-      ? isWord(args, 3 + parseIntegerAt(args.buffer, args.starts[2], args.ends[2]), 'left')
-      : name === 'BLPOP';
-  const head = name.startsWith('BZ') ? ['ZADD', contentOf(key), 'NX'] : [isLeft ? 'LPUSH' : 'RPUSH', contentOf(key)];
-  const messages: Uint8Array[] = [];
-  const values: Buffer[] = [];
-  // In reverse order, a score comes before its member.
-  const encode = (): void => void messages.push(encodeCommand([...head, ...values.splice(0).reverse()]));
-  for (const value of leavesOf(popped)) {
-    values.push(value);
-    if (values.length === RESTORED_WORDS_MAX) encode();
-  }
-  if (values.length > 0) encode();
-  return messages.reverse();
-}
-
-function* leavesOf(replies: Iterable<Uint8Array>, depth = 2): Generator<Buffer> {
-  for (const reply of replies) {
-    if (depth > 0 && reply[0] === replyTypes.ARRAY) yield* leavesOf(eachElement(reply), depth - 1);
-    else yield contentOf(reply);
   }
 }
 

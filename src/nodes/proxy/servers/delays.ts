@@ -6,28 +6,38 @@
  * cases single reads that were already sent are dispatched again. Other commands keep waiting. A read of a key
  * with an unconfirmed write is held too. If that stops the lane of the readers, each of those behind it gets its own.
  *
- * A write can be called back only by closing its connection. That is done if its client gives up while the master is frozen or
- * has paused its writes. Such a master holds the write until it has a lease, and drops it when it sees the end of the connection.
+ * A write can be called back only by closing its connection. That is done as soon as its client has given up and the connection
+ * is *stuck*: the server is frozen or out of reach, or has paused its writes. The commands of other clients on that connection are
+ * then sent again (retries.ts).
  */
 import { isFailpointOn } from '../../../base';
 import { infoField } from '../../../parts/metrics';
 import { LATE_MS } from '../clients/presence';
 import type { Session } from '../clients/session';
+import { putBackWhenAnswered } from '../commands/put-back';
 import type { ProxyNode } from '../proxy-node';
 import { isPlainRead, mayWrite } from '../routing/command-facts';
 import type { Backend } from './backend';
 import { READERS_PAIR, type Lanes } from './lanes';
+import type { Link } from './link';
 import { errorTextOf } from './replies';
 import { hasOnlyOneCommand } from './retries';
 
 const DELAY_MS = 10;
 const ASK_AGAIN_MS = 250;
+/** A shorter silence may be the round trip to another zone. TCP waits 200 ms before it repeats lost packets again. */
+const STUCK_MS = 50;
 const NOBODY = { session: null, take(): void {} };
 
 export class Delays {
   private watched: Backend[] = [];
   /** When the server of a connection may be asked again; Infinity while a question is open. */
   private readonly askAtMs = new WeakMap<Backend, number>();
+  /** When the open question about a connection was asked. */
+  private readonly askedMs = new WeakMap<Backend, number>();
+  /** The links with writes of clients that have given up, each with the number of replies after which it has none. */
+  private readonly abandoned = new WeakMap<Link, number>();
+  private readonly calledBackMs = new WeakMap<Backend, number>();
   /** The connections whose servers have last answered that they pause writes. */
   private readonly paused = new WeakSet<Backend>();
   private readonly check = (): void => this.checkAll();
@@ -49,17 +59,43 @@ export class Delays {
     return owners.every(({ id }) => busy.some((each) => each.id === id)) ? busy[0].busyReply : null;
   }
 
-  /** The input of this client has ended. The commands of other clients on its connection are sent again. */
-  clientLeft(session: Session): void {
-    const { lastSpec, owed } = session;
+  /** The input of this client has ended. */
+  clientLeft(session: Session, isClosed: boolean): void {
+    const { lastActiveMs, lastSpec, owed } = session;
+    const { clock, timers } = this.node.world;
     if (owed === 0 || (owed === 1 && !mayWrite(lastSpec!)) || isFailpointOn('abandoned-write-resent')) return;
+    // A client that ends its input together with its commands, as nc does, has not waited and so has not given up.
+    const hasGivenUp = isClosed || clock.monotonicMs() - lastActiveMs >= DELAY_MS;
+    if (hasGivenUp && !isFailpointOn('abandoned-write-kept')) this.noteAbandoned(session, true);
+    else timers.after(LATE_MS, () => session.owed > 0 && this.noteAbandoned(session, false));
+  }
+
+  private noteAbandoned(session: Session, hasGivenUp: boolean): void {
     const nowMs = this.node.world.clock.monotonicMs();
-    for (const backend of this.watched) {
-      const isStuck = this.askAtMs.get(backend) === Infinity || this.paused.has(backend);
-      const isLate =
-        isStuck && backend.owed > 0 && nowMs - Math.max(backend.log.oldestSentMs, session.lastActiveMs) >= LATE_MS;
-      if (isLate && backend.losesNoReply && backend.clients.includes(session)) backend.sever();
+    for (const backend of this.node.backends.all) {
+      const { answered, link, owed } = backend;
+      if (link === null || owed === 0 || !backend.clients.includes(session)) continue;
+      this.abandoned.set(link, answered + owed);
+      if (hasGivenUp) putBackWhenAnswered(this.node, session, backend);
+      if (!backend.isWatched) this.watch(backend);
+      if (this.askAtMs.get(backend) !== Infinity) this.askAtMs.delete(backend);
+      this.callBackIfStuck(backend, nowMs);
     }
+  }
+
+  private isAbandoned({ answered, link }: Backend): boolean {
+    return link !== null && answered < (this.abandoned.get(link) ?? 0);
+  }
+
+  private callBackIfStuck(backend: Backend, nowMs: number): void {
+    const isAsked = this.askAtMs.get(backend) === Infinity;
+    const suspectMs = this.paused.has(backend) ? -Infinity : isAsked ? this.askedMs.get(backend)! : Infinity;
+    const silentMs = nowMs - Math.max(suspectMs, backend.log.oldestSentMs, backend.lastHeardMs);
+    // The commands of the other clients may lose their connection only a few times.
+    const isTooSoon = nowMs - (this.calledBackMs.get(backend) ?? -Infinity) < LATE_MS;
+    if (silentMs < STUCK_MS || isTooSoon || !backend.losesNoReply) return;
+    this.calledBackMs.set(backend, nowMs);
+    backend.sever();
   }
 
   private checkAll(): void {
@@ -69,20 +105,23 @@ export class Delays {
     for (const backend of watched) {
       backend.isWatched = false;
       const isShared = (backend.isShared || isOfReaders(backend)) && backend.member.role === 'master';
-      if (backend.owed === 0 || !(isShared || backend.hasScript)) continue;
+      const isAbandoned = this.isAbandoned(backend);
+      if (backend.owed === 0 || !(isShared || backend.hasScript || isAbandoned)) continue;
       this.watch(backend);
       if (nowMs - backend.log.oldestSentMs < DELAY_MS) continue;
       backend.noteDelay(nowMs - DELAY_MS);
       if (nowMs >= (this.askAtMs.get(backend) ?? 0)) this.ask(backend, nowMs);
+      if (isAbandoned) this.callBackIfStuck(backend, nowMs);
     }
   }
 
   private ask(backend: Backend, askedMs: number): void {
     const { lanes, sideLinks } = this.node;
     this.askAtMs.set(backend, Infinity);
+    this.askedMs.set(backend, askedMs);
     sideLinks.controlOf(backend.member).request(['INFO', 'clients'], (reply) => {
       const error = errorTextOf(reply);
-      this.askAtMs.set(backend, askedMs + ASK_AGAIN_MS);
+      this.askAtMs.set(backend, askedMs + (this.isAbandoned(backend) ? STUCK_MS : ASK_AGAIN_MS));
       backend.noteDelay(askedMs, error.startsWith('BUSY ') ? error : null);
       const info = reply.toString('latin1');
       if (infoField(info, 'paused_actions') === 'write') this.paused.add(backend);

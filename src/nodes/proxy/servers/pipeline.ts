@@ -53,7 +53,7 @@ export abstract class Pipeline implements Flushable {
   isPreambleDue = false;
 
   protected owedMax = 0;
-  protected lastHeardMs = 0;
+  lastHeardMs = 0;
   protected timer: CommandTimer | null = null;
   private readonly inFlight = new Denque<Ticket>();
   private parser = new ReplyParser();

@@ -99,7 +99,7 @@ export class MessageRelay {
     const { node, owners, peers, place } = this;
     const { group } = place;
     const isOwner = group !== null && owners.includes(group);
-    const isHeard = isFromProxy || (isOwner && !node.isReplica);
+    const isHeard = this.isHeardHere(isFromProxy);
     const audience =
       kind === 'shard' ? place.ownerOf(0, clusterSlotOf(channel.buffer, channel.start, channel.end)) : null;
     const deputy = isHeard ? null : this.masterIdOf(audience ?? (isOwner ? group : owners.at(0)));
@@ -109,6 +109,12 @@ export class MessageRelay {
       peer.send(kind, channel, message, peer.member.id === deputy);
     }
     return isHeard;
+  }
+
+  /** Whether the proxies get a message from this node, and not from another one. */
+  isHeardHere(isFromProxy: boolean): boolean {
+    const { group } = this.place;
+    return isFromProxy || (group !== null && this.owners.includes(group) && !this.node.isReplica);
   }
 
   received(sender: Session, kind: Kind, isForProxies: boolean): void {

@@ -11,24 +11,20 @@
  * write must satisfy all of them, as in the joint consensus of Raft. A write that every replica of the group has is safe
  * under any record. That keeps a whole group serving while the config servers are down.
  *
- * Waking a replica costs more than all other work on a write. So only the *first* confirmer, which has last been the
- * quickest, gets each turn at once. The others get batches, and one of them takes its place by acknowledging more
- * several times in a row.
+ * This class only keeps the record in step with the config servers. The rules are in failover/confirmation.ts.
  */
-import { AwakeClock, isFailpointOn } from '../../../base';
+import { assert, AwakeClock, isFailpointOn } from '../../../base';
+import { confirmedByRecords, wantedConfirmers } from '../../../failover';
 import type { ReplicaFeed } from '../../../parts/replication';
 import { PROMOTED_ALONE, type ServerLeaseAnswer } from '../../../parts/views';
 import type { DataNode } from '../data-node';
 import type { Quorum } from '../replication/write-quorum';
 import type { ControlPlaneClient } from './control-plane-client';
-import { ReplicaLag } from './replica-lag';
+import { FirstConfirmer } from './first-confirmer';
+import { KEEP_UP_MS, ReplicaLag } from './replica-lag';
 
 /** How long a new master waits for the replicas of its predecessor to connect. */
 const CONNECT_MS_MAX = 500;
-/** A failover must wait for each confirmer, so one that lags for so long is dropped if another does better. */
-const LAG_MS_MAX = 1500;
-/** Equally quick replicas would otherwise change places all the time, and each find its processor's caches cold. */
-const LEADS_TO_BE_FIRST = 6;
 const TICK_GAP_MS_MAX = 250;
 const ASK_AGAIN_MS = 100;
 /** The config servers answer sooner, at least with an error. */
@@ -51,7 +47,7 @@ export class Confirmers {
   /** The replicas that could be promoted; null unless this is a master in a group whose daemons all know `auto`. */
   private candidates: NonNullable<ServerLeaseAnswer['candidates']> | null = null;
   private readonly lags = new Map<string, ReplicaLag>();
-  private first: ReplicaFeed | null = null;
+  private readonly first = new FirstConfirmer();
   private connectUntilMs = -Infinity;
   private askAtMs = -Infinity;
   private readonly clock: AwakeClock;
@@ -87,17 +83,9 @@ export class Confirmers {
 
   /** The offset up to which no failover can lose a write. */
   get confirmedOffset(): number {
-    const { entries } = this;
-    const { all } = this.node.replication.feeds;
-    let least = Infinity;
-    for (let i = 0; i < entries.length; i++) {
-      const { runIds } = entries[i];
-      let highest = runIds?.length === 0 ? Infinity : 0;
-      for (let k = 0; k < all.length; k++)
-        if (all[k].ackedOffset > highest && runIds?.includes(all[k].runId) === true) highest = all[k].ackedOffset;
-      least = Math.min(least, highest);
-    }
-    return entries.length === 1 && this.first !== null ? least : Math.max(least, this.offsetOfAll());
+    const { entries, first, node } = this;
+    const offset = confirmedByRecords(entries, node.replication.feeds.all);
+    return entries.length === 1 && first.feed !== null ? offset : Math.max(offset, this.offsetOfAll());
   }
 
   private offsetOfAll(): number {
@@ -110,26 +98,17 @@ export class Confirmers {
 
   /** Must be called when a replica has acknowledged, before that releases any reply. */
   acknowledged(feed: ReplicaFeed): void {
-    const lag = feed === this.first ? undefined : this.lags.get(feed.runId);
+    const lag = feed === this.first.feed ? undefined : this.lags.get(feed.runId);
     if (lag === undefined) return;
-    if (this.entries.at(-1)!.runIds?.includes(feed.runId) !== true) return this.review();
-    lag.leads = feed.takesBatches && feed.ackedOffset > this.first!.ackedOffset ? lag.leads + 1 : 0;
-    if (lag.leads < LEADS_TO_BE_FIRST) return;
-    lag.leads = 0;
-    this.putFirst(feed);
+    const isConfirmer = this.entries.at(-1)!.runIds?.includes(feed.runId) === true;
+    if (isConfirmer && this.first.isOvertakenBy(feed, lag)) this.putFirst(feed);
+    else if (!isConfirmer && !lag.isPassedOver) this.review();
   }
 
-  /** A replica that a failover would prefer takes no batches either, so that it has as much as the first. */
   private putFirst(wanted: ReplicaFeed | null): void {
-    const { all } = this.node.replication.feeds;
-    const { runIds } = this.entries[0];
-    const isSettled = this.isOn && this.entries.length === 1;
-    const linked = all.filter(({ runId, state }) => isSettled && state === 'online' && runIds?.includes(runId));
-    const rankOf = (feed: ReplicaFeed): number =>
-      this.candidates!.find(({ runId }) => runId === feed.runId)?.rank ?? Infinity;
-    const first = (this.first = linked.find((feed) => feed === wanted) ?? linked.at(0) ?? null);
-    for (const feed of all)
-      feed.takesBatches = first !== null && feed !== first && feed.runId !== '' && rankOf(feed) >= rankOf(first);
+    const { candidates, entries, first, node } = this;
+    const confirmers = this.isOn && entries.length === 1 ? entries[0].runIds : null;
+    first.choose(wanted, node.replication.feeds.all, confirmers ?? [], candidates ?? []);
   }
 
   // ── the record ───────────────────────────────────────────────────────────────────────────────────────────────
@@ -171,7 +150,7 @@ export class Confirmers {
     const nowMs = this.clock.nowMs();
     const runIds = this.isOn ? this.wanted(nowMs) : null;
     if (runIds === null) this.lags.clear();
-    this.putFirst(this.first);
+    this.putFirst(this.first.feed);
     // A floor in a stream that no replica has followed could not be compared with their offsets.
     const stream = runIds?.length ? node.replication.history.id : '';
     const isSame = (entry: Entry): boolean => entry.stream === stream && entry.runIds?.join() === runIds?.join();
@@ -201,7 +180,7 @@ export class Confirmers {
   }
 
   private apply(): void {
-    this.putFirst(this.first);
+    this.putFirst(this.first.feed);
     this.node.replication.quorumChanged();
   }
 
@@ -222,19 +201,39 @@ export class Confirmers {
     const patienceMs = Math.min(downAfterMs, this.node.settings.values['write-quorum-timeout']);
     for (const runId of this.lags.keys())
       if (!this.candidates!.some((each) => each.runId === runId)) this.lags.delete(runId);
-    const replicas = this.candidates!.map(({ isInSync, runId }) => {
+    const replicas = this.candidates!.map(({ isInOtherZone, isInSync, runId }) => {
       const feed = feeds.all.findLast((each) => each.runId === runId && each.state === 'online');
       const known = this.lags.get(runId);
       const isPresent = present?.includes(runId) ?? isInSync;
       const mayConnect = known === undefined && feeds.isMasterStream && nowMs < this.connectUntilMs;
-      if (feed === undefined) return { runId, lagMs: isPresent && mayConnect ? 0 : Infinity };
+      if (feed === undefined) return { runId, isInOtherZone, lagMs: isPresent && mayConnect ? 0 : Infinity };
       const lag = known !== undefined && known.feed === feed ? known : new ReplicaLag(feed, feeds.changedOffset, nowMs);
       this.lags.set(runId, lag);
-      return { runId, lagMs: isPresent || lag.keepsUp(nowMs) ? lag.ms(nowMs) : Infinity };
+      return {
+        runId,
+        isInOtherZone,
+        lagMs: isPresent || lag.isPassedOver || lag.keepsUp(nowMs) ? lag.ms(nowMs) : Infinity,
+      };
     });
-    const within = (limitMs: number): string[] =>
-      replicas.flatMap(({ lagMs, runId }) => (lagMs < limitMs ? runId : []));
-    const quick = within(Math.min(LAG_MS_MAX, patienceMs));
-    return quick.length > 0 ? quick : within(patienceMs);
+    const runIds = wantedConfirmers(replicas, patienceMs);
+    for (const { lagMs, runId } of replicas) {
+      const lag = this.lags.get(runId);
+      if (lag !== undefined) lag.isPassedOver = lagMs <= KEEP_UP_MS && !runIds.includes(runId);
+    }
+    return runIds;
+  }
+
+  checkInvariants(): void {
+    const { entries, first, lastNumber } = this;
+    const numbers = entries.map(({ number }) => number);
+    assert(numbers.length > 0 && numbers.at(-1)! <= lastNumber, 'a record is known, and each request has a new number');
+    assert(
+      numbers.every((number, i) => i === 0 || number > numbers[i - 1]),
+      'the requests are in their order',
+    );
+    if (first.feed === null) return;
+    assert(entries.length === 1, 'while the record changes, all replicas get each turn');
+    assert(entries[0].runIds!.includes(first.feed.runId), 'the first replica is a recorded confirmer');
+    assert(!first.feed.takesBatches, 'the first confirmer gets each turn at once');
   }
 }

@@ -442,6 +442,7 @@ export class ControlPlaneClient implements ViewFollower {
   /** No reply that still waits for replicas may leave. */
   private endConfirming(): void {
     this.node.quorum?.giveUp();
+    this.node.heldMessages.drop('this node is no longer a master');
     this.confirmers.forget();
     this.node.replication.updateStates();
   }
@@ -488,6 +489,7 @@ export class ControlPlaneClient implements ViewFollower {
     const frozen = this.writeFreeze.last;
     if (frozen?.epoch === epoch && forkStream === replication.history.id && forkOffset >= frozen.offset) {
       if (replication.fixedQuorum === 0) this.node.quorum?.confirm(frozen.offset);
+      this.node.heldMessages.sendUpTo(frozen.offset);
       this.guard.releaseReplies(this.node.sessions.values(), this.node.clusterClients !== null);
     }
     this.guard.resign();

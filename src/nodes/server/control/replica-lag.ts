@@ -8,13 +8,15 @@
 import type { ReplicaFeed } from '../../../parts/replication';
 
 /** A replica that has answered its last probe within this time would not hold writes up. */
-const KEEP_UP_MS = 300;
+export const KEEP_UP_MS = 300;
 /** A replica acknowledges once a second even without writes. Only a longer silence than this counts as lag. */
 const SILENCE_MS_MAX = 1500;
 
 export class ReplicaLag {
   /** How many of its acknowledgements in a row were ahead of the first confirmer. */
   leads = 0;
+  /** Whether it keeps up, but is no confirmer because of its zone. It can then take the place of one at once. */
+  isPassedOver = false;
   private ackedAtMs = NaN;
   private heardMs: number;
 

@@ -1,7 +1,7 @@
 /**
  * Channels: subscribing, publishing, and PUBSUB. Messages are delivered by server/broker.ts.
  */
-import { ascii, globMatch } from '../../../base';
+import { ascii, globMatch, type Bytes } from '../../../base';
 import {
   containerHelp,
   replyBulk,
@@ -10,6 +10,7 @@ import {
   type Handlers,
   type pubsub,
 } from '../../../commands';
+import type { DataNode } from '../data-node';
 import type { NodeCall, NodeHandler } from '../node-call';
 import {
   channelsFrom,
@@ -41,14 +42,34 @@ export const pubsubHandlers: Handlers<typeof pubsub, NodeHandler> = {
 };
 
 function publish(call: NodeCall, kind: 'channel' | 'shard'): void {
-  const { broker, clusterClients, memory, replication } = call.node;
-  const refusal = call.isReplay ? null : memory.refusalOfMessage(call.arg(2).length);
+  const { isReplay, node } = call;
+  const { broker, clusterClients, heldMessages, memory, replication } = node;
+  const refusal = isReplay ? null : memory.refusalOfMessage(call.arg(2).length);
   if (refusal !== null) return call.reply.error(refusal);
-  const isForAll =
-    clusterClients === null ||
-    (!call.isReplay && clusterClients.messages.send(kind, call.arg(1), call.arg(2), !call.session.isApplication));
-  call.reply.integer(broker.publish(kind, call.arg(1), call.arg(2), isForAll));
-  if (!call.isReplay) replication.forwardMessage(call.args);
+  const isFromProxy = !call.session.isApplication;
+  const isInTransactionOrScript = !call.mayBlock;
+  if (isReplay) {
+    call.reply.integer(broker.publish(kind, call.arg(1), call.arg(2), clusterClients === null));
+  } else if (heldMessages.holds(isInTransactionOrScript)) {
+    const isForAll = clusterClients?.messages.isHeardHere(isFromProxy) ?? true;
+    call.reply.integer(broker.count(kind, call.arg(1), call.arg(2), isForAll));
+    heldMessages.add(call.arg(1), call.arg(2), spread.bind(null, node, kind, isFromProxy));
+  } else {
+    call.reply.integer(spread(node, kind, isFromProxy, call.arg(1), call.arg(2)));
+  }
+  if (!isReplay) replication.forwardMessage(call.args);
+}
+
+/** Sends a message to the subscribers of this node and of the others. Returns the number of the former. */
+function spread(
+  node: DataNode,
+  kind: 'channel' | 'shard',
+  isFromProxy: boolean,
+  channel: Bytes,
+  message: Bytes,
+): number {
+  const isForAll = node.clusterClients?.messages.send(kind, channel, message, isFromProxy) ?? true;
+  return node.broker.publish(kind, channel, message, isForAll);
 }
 
 function subscribe(call: NodeCall, kind: TopicKind): void {

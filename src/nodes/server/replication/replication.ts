@@ -70,7 +70,7 @@ export class Replication {
   /** The PUBLISH commands of this turn. */
   private readonly messages = new ReplyWriter(new Output());
   private cancelTick: (() => void) | null = null;
-  private isStopped = false;
+  isStopped = false;
   /** Whether this replica was allowed to change its data by itself. Under config servers, status names such a setting. */
   private mayHaveOwnChanges = false;
   private lastChange = { offset: 0, seenMs: -Infinity };
@@ -164,6 +164,7 @@ export class Replication {
       node.tasks.outsideScripts(this.checkSyncs);
       this.replicaRole.tick();
       this.updateStates();
+      node.heldMessages.review();
       node.gracefulShutdown.check();
     });
   }
@@ -213,6 +214,7 @@ export class Replication {
   commit(): void {
     const { feeds, node, quorum, waits } = this;
     this.marks.commit();
+    node.heldMessages.review();
     // A pause of writes holds PUBLISH too. So these messages came before it, and the next master must get them.
     if (this.messages.out.length > 0 && !node.journal.isPending && !node.suspension.isActive) {
       feeds.insert(this.messages.out.take());
@@ -283,6 +285,7 @@ export class Replication {
       feeds.stopReading();
       this.marks.demoted();
       this.quorum.giveUp();
+      node.heldMessages.drop('this node is no longer a master');
       node.directPort?.roleChanging();
       for (const session of node.sessions.values()) {
         if (session.isApplication) node.clusterClients?.waits.adopt(session);
@@ -457,6 +460,6 @@ export class Replication {
     assert(!this.isReplica || !this.feeds.isMasterStream, 'a replica passes on the stream of its master, not its own');
     assert(states.isReadOnly === this.isReadOnly && states.isStale === this.isStale, 'the gate follows the role');
     assert(keyspace.expiredKeyPolicy === this.expiredKeyPolicy, 'keys expire only where they may be deleted');
-    this.replicaRole.checkInvariants();
+    for (const part of [this.replicaRole, this.quorum, this.node.controlPlane?.confirmers]) part?.checkInvariants();
   }
 }

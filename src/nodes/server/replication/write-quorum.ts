@@ -23,7 +23,7 @@
  * (CLIENT REPLY OFF) holds nothing.
  */
 import Denque from 'denque';
-import { AwakeClock } from '../../../base';
+import { assert, AwakeClock } from '../../../base';
 import type { Feeds } from '../../../parts/replication';
 import type { Flushable } from '../../../net';
 import type { DataNode } from '../data-node';
@@ -52,7 +52,18 @@ export type Quorum = number | { readonly confirmedOffset: number };
 
 type QuorumHost = Pick<
   DataNode,
-  'diskHold' | 'journal' | 'keyspace' | 'quorum' | 'settings' | 'states' | 'statistics' | 'turn' | 'world'
+  | 'diskHold'
+  | 'heldMessages'
+  | 'heldPops'
+  | 'journal'
+  | 'keyspace'
+  | 'quorum'
+  | 'sessions'
+  | 'settings'
+  | 'states'
+  | 'statistics'
+  | 'turn'
+  | 'world'
 >;
 
 export class WriteQuorum implements Flushable {
@@ -165,6 +176,7 @@ export class WriteQuorum implements Flushable {
     if (offset <= keys.confirmedOffset) return;
     keys.confirmedOffset = offset;
     while (!turns.isEmpty() && turns.peekFront()!.offset <= offset) turns.shift();
+    this.node.heldMessages.confirm(offset);
     this.release(offset);
   }
 
@@ -249,6 +261,7 @@ export class WriteQuorum implements Flushable {
     };
     for (const session of holdingSessions.toArray()) {
       const hold = session.replyHold!;
+      if (hold.byReplicas.reaches(offset)) node.heldPops.putBack(session);
       if (!hold.byReplicas.fail(offset, session.out, session.outputBytes, countedErrorAt)) continue;
       // The errors have moved the replies behind them.
       hold.markedBytes = hold.syncedBytes = 0;
@@ -295,5 +308,19 @@ export class WriteQuorum implements Flushable {
     }
     if (failsTo > 0) this.failLater(failsTo);
     else this.startTimer();
+  }
+
+  checkInvariants(): void {
+    const { needed, node } = this;
+    const listed = new Set(this.holdingSessions.toArray());
+    assert(node.quorum === (needed === 0 ? null : this), 'commands ask for the quorum only while there is one');
+    assert(needed !== 0 || !this.isHolding || this.failure !== null, 'without a quorum, no reply waits');
+    assert(typeof needed === 'number' || this.turns.isEmpty(), 'with `auto`, no reply has a timeout');
+    for (const session of node.sessions.values()) {
+      const held = session.replyHold?.byReplicas;
+      if (held === undefined || held.isEmpty) continue;
+      assert(listed.has(session), 'a session with held replies is released by a confirmation');
+      held.checkInvariants(session.outputBytes, session.repliedBytes, this.confirmedOffset, this.heldOffset);
+    }
   }
 }

@@ -14,11 +14,18 @@
  *
  * A session whose replies never had to wait has no ReplyHold, and they leave without a check.
  */
-import { ascii, type Output } from '../../../base';
+import Denque from 'denque';
+import { ascii, assert, type Output } from '../../../base';
 import type { Session } from '../session';
+import type { HeldPop } from './held-pops';
 
 /** The answer of `sendableBytes` if nothing is held back. */
 export const ALL_BYTES = Infinity;
+
+interface Range {
+  readonly start: number;
+  readonly end: number;
+}
 
 /** What the replies of one session wait for. */
 export class ReplyHold {
@@ -34,6 +41,14 @@ export class ReplyHold {
   awaitsLease = false;
   /** The replies that wait for replicas. Set by WriteQuorum. */
   readonly byReplicas = new HeldReplies();
+  /** The pops among the replies. The first ones may have left. Set by HeldPops. */
+  readonly pops = new Denque<HeldPop>();
+
+  /** The replies at these positions were each replaced by one of this length. */
+  replaced(replies: readonly Range[], bytes: number): void {
+    this.byReplicas.shift(replies, bytes);
+    this.markedBytes = this.syncedBytes = 0;
+  }
 }
 
 export class ReplyGate {
@@ -127,14 +142,42 @@ class HeldReplies {
     return true;
   }
 
+  /** Moves the positions, because the replies in these ascending ranges have got this length. */
+  shift(ranges: readonly Range[], bytes: number): void {
+    const { numbers } = this;
+    let passed = 0;
+    let growth = 0;
+    for (let i = this.first; i < this.end; i += i % WIDTH === 0 ? 1 : 2) {
+      for (; passed < ranges.length && ranges[passed].end <= numbers[i]; passed++)
+        growth += bytes - (ranges[passed].end - ranges[passed].start);
+      numbers[i] += growth;
+    }
+  }
+
   /** The session has dropped its output. */
   clear(): void {
     if (this.numbers.length > CUT_FROM) this.numbers.length = 0;
     this.first = this.end = 0;
   }
 
+  /** The held replies lie between these positions of the output, and wait for offsets in this range. */
+  checkInvariants(fromByte: number, toByte: number, confirmedOffset: number, heldOffset: number): void {
+    let position = fromByte;
+    let leastOffset = confirmedOffset + 1;
+    for (let i = this.first; i < this.end; i += WIDTH) {
+      const [start, end, offset] = this.numbers.slice(i, i + WIDTH);
+      assert(position <= start && start < end && end <= toByte, 'held replies are unsent, and do not overlap');
+      assert(
+        leastOffset <= offset && offset <= heldOffset,
+        'held replies wait in order, and only for unconfirmed writes',
+      );
+      position = end;
+      leastOffset = offset;
+    }
+  }
+
   /** Whether the first held reply belongs to a write up to `offset`. */
-  private reaches(offset: number): boolean {
+  reaches(offset: number): boolean {
     return this.first < this.end && this.numbers[this.first + 2] <= offset;
   }
 

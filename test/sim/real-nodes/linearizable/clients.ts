@@ -3,11 +3,12 @@
  * the direct name, or the protocol of Redis Cluster. No partition ever cuts a client off.
  *
  * A client that has waited for its patience closes its connection, and goes on elsewhere. The network is watched for the
- * values of writes, because only a write that was delayed on its way to a data node may run late.
+ * values of writes, because only a write that was delayed on its way to a data node, where nobody could call it back, may run late.
  */
 import type { Reply } from '../../../../src/resp';
 import type { VirtualConnection } from '../../virtual-network';
 import { anyOf, type Cluster } from '../cluster';
+import { HOST } from '../process';
 import { runScript, type Script } from '../script';
 import { followUpOf, ROLES, type Call, type History, type Role } from './history';
 
@@ -15,7 +16,9 @@ export type Way = 'proxy' | 'direct name' | 'cluster';
 
 const RECONNECT_MS = 50;
 const SENTINEL_PATIENCE_MS = 500;
-const PATIENCES_MS = [1000, 1000, 1500, 2500, 10_000];
+const PATIENCES_MS = [100, 300, 1000, 1000, 1500, 2500, 10_000];
+/** A proxy needs some time to see that a connection is stuck, and bytes on a slow link arrive even after that. */
+const CALL_BACK_MS_MAX = 250;
 /** Clients send more for a while around a fault, because that is when races happen. */
 const EAGER_PAUSE_MS_MAX = 20;
 const EAGER_MS = 150;
@@ -40,6 +43,7 @@ export class Clients {
   /** By the value of a write, when it was last sent to a data node, and when one last read it. */
   private readonly sentMs = new Map<number, number>();
   private readonly readMs = new Map<number, number>();
+  private readonly sentByProxy = new Set<number>();
 
   /** @param hasReadingProxy whether only readers use the first proxy */
   constructor(
@@ -63,14 +67,37 @@ export class Clients {
     this.connect(this.all.at(-1)!);
   }
 
+  /** Subscribes to the channel of a history at the port of the moment, and again whenever it is closed. */
+  listen(history: History, portOf: () => number): void {
+    const { outside, probes, time } = this.cluster;
+    let text = '';
+    const received = (bytes: Uint8Array, start: number, end: number): void => {
+      const lines = (text + Buffer.from(bytes.subarray(start, end)).toString('latin1')).split('\r\n');
+      text = lines.pop()!;
+      for (const line of lines.filter((each) => each.startsWith('value-'))) {
+        history.heard.add(Number(line.slice('value-'.length)));
+        probes.saw('orders heard');
+      }
+    };
+    const closed = (): void => void time.after(RECONNECT_MS, () => this.isStopped || this.listen(history, portOf));
+    outside.connect({ host: HOST, port: portOf() }, { received, closed }, (connection) =>
+      connection.write(Buffer.from(`SUBSCRIBE ${history.channel}\r\n`)),
+    );
+  }
+
   hurry(): void {
     this.eagerUntilMs = this.cluster.time.nowMs + EAGER_MS;
   }
 
-  /** Whether the older write left before its sender could know that the client had gone, and was read after the newer one began. */
+  /**
+   * Whether the older write left before its sender could know that the client had gone, and was read after the newer one
+   * began. A proxy must call it back soon after it knows.
+   */
   wasDelayed(older: Call, newer: Call): boolean {
     const knownMs = older.endedMs + this.cluster.layout.latencyMs + 1;
-    const isExcused = this.sentMs.get(older.id)! <= knownMs && this.readMs.get(older.id)! >= newer.calledMs;
+    const readMs = this.readMs.get(older.id)!;
+    const couldBeStopped = this.sentByProxy.has(older.id) && readMs > knownMs + CALL_BACK_MS_MAX;
+    const isExcused = this.sentMs.get(older.id)! <= knownMs && readMs >= newer.calledMs && !couldBeStopped;
     if (isExcused) this.cluster.probes.saw('late writes excused');
     else
       this.cluster.trace(
@@ -85,8 +112,10 @@ export class Clients {
     if (!servers.some((server) => server.host === peer.host)) return;
     for (const [, id] of Buffer.from(bytes)
       .toString('latin1')
-      .matchAll(/value-(\d+)/g))
+      .matchAll(/value-(\d+)/g)) {
       times.set(Number(id), time.nowMs);
+      if (host !== outside) this.sentByProxy.add(Number(id));
+    }
   }
 
   private connect(client: Client): void {

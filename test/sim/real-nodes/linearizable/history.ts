@@ -3,11 +3,11 @@
  * drill of that name share it. It knows nothing of the cluster, and excuses no loss.
  *
  * The keys are a register, a counter, a log and a queue. Each write has a unique value. A job is a transaction that appends
- * its value to the log and to the queue. After the final read, `judge` applies these rules:
+ * its value to the log and to the queue, and an order is one that appends it to the log and publishes it. After the final read, `judge` applies these rules:
  *
  * - lost: the log has each acknowledged value, and each job is in the queue unless a pop may have taken it.
  * - linearizable: the checker accepts the register, the counter, and the length of the log.
- * - shown: a pop returns only jobs that the log has.
+ * - shown: a pop returns only jobs that the log has, and a subscriber hears only such orders.
  * - twice: no value is in the log twice, and no job is taken twice.
  * - late: a write with an unknown outcome does not run after a newer write of its client to that key was acknowledged.
  *
@@ -53,13 +53,17 @@ const KINDS = {
     key: 'log',
     commands: ({ log, queue }, value) => [['MULTI'], ['RPUSH', log, value], ['RPUSH', queue, value], ['EXEC']],
   },
+  order: {
+    key: 'log',
+    commands: ({ log }, value) => [['MULTI'], ['RPUSH', log, value], ['PUBLISH', log, value], ['EXEC']],
+  },
   pop: { key: 'queue', commands: ({ queue }) => [['BLPOP', queue, POP_SECONDS]] },
 } satisfies Record<string, Kind>;
 export type KindName = keyof typeof KINDS;
 
 /** What each kind of client sends. */
 export const ROLES = {
-  writer: ['set', 'set', 'compare and set', 'swap', 'increment', 'append', 'append', 'job', 'get'],
+  writer: ['set', 'set', 'compare and set', 'swap', 'increment', 'append', 'append', 'job', 'order', 'get'],
   reader: ['get', 'get', 'count', 'length'],
   consumer: ['pop'],
 } as const satisfies Record<string, readonly KindName[]>;
@@ -111,6 +115,8 @@ type Step = RegisterOperation & { readonly call: Call };
 
 export class History {
   readonly calls: Call[] = [];
+  /** The ids of the orders that subscribers have heard on the channel. */
+  readonly heard = new Set<number>();
   /** Their replies are for `judge`. All clients must have stopped before. */
   readonly finalReads: readonly Words[];
   private readonly keys: Record<Key, string>;
@@ -129,6 +135,10 @@ export class History {
       ['LRANGE', log, 0, -1],
       ['LRANGE', queue, 0, -1],
     ];
+  }
+
+  get channel(): string {
+    return this.keys.log;
   }
 
   begin(kind: KindName, client: string, nowMs: number): Call {
@@ -177,7 +187,10 @@ export class History {
         ...lost.map((call) => `the log lacks ${String(call)}`),
         ...missing.slice(unknownPops).map((call) => `nobody gets ${String(call)}`),
       ],
-      shown: delivered.filter((id) => !logged.has(id)).map((id) => `the queue had ${id}, which the log lacks`),
+      shown: [
+        ...delivered.filter((id) => !logged.has(id)).map((id) => `the queue had ${id}, which the log lacks`),
+        ...[...this.heard].filter((id) => !logged.has(id)).map((id) => `a subscriber heard ${id}, which the log lacks`),
+      ],
       twice: [
         ...repeatedIn(log).map((id) => `the log has ${id} twice`),
         ...repeatedIn(delivered).map((id) => `the queue delivers ${id} twice`),

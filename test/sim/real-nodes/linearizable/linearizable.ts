@@ -19,6 +19,8 @@ export const LINEARIZABLE_PROBES = [
   ...['acknowledged', 'refused', 'unknown'].flatMap((outcome) => [`writes ${outcome}`, `reads ${outcome}`]),
   ...['of proxies', 'by direct name', 'by cluster'].map((way) => `replies ${way}`),
   'jobs',
+  'orders heard',
+  'zones lost',
   'moves done',
   'masters changed',
 ];
@@ -34,6 +36,8 @@ export interface Plan {
   readonly way: Way;
   /** Whether the first proxy gets only reads. Otherwise they soon wait behind a write to a master that is cut off. */
   readonly hasReadingProxy: boolean;
+  /** The zone of each member of a group. If there are any, the run begins with the loss of a master's zone. */
+  readonly zones: readonly string[];
   readonly episodes: readonly (readonly Step[])[];
 }
 
@@ -59,6 +63,8 @@ const READER_PAUSE_MS = 200;
 const RECOVERY_MS_MAX = 60_000;
 /** The cluster must stay well for so long. By then each master waits for its replicas again. */
 const STEADY_MS = 1500;
+/** After the loss of a zone, a group may pause for `down-after-ms` and this much. */
+const FAILOVER_MS_MAX = 2000;
 
 /** @param aim what a test decides instead of the seed */
 export function simulateLinearizable(
@@ -68,7 +74,8 @@ export function simulateLinearizable(
 ): Promise<RealVerdict> {
   const random = new Random(seed);
   const plan = { ...drawPlan(random), ...aim };
-  const group = { priorities: Array<number>(1 + plan.replicas).fill(100), files: plan.files, hasQuorum: false };
+  const priorities = Array<number>(1 + plan.replicas).fill(100);
+  const group = { priorities, files: plan.files, hasQuorum: false, zones: plan.zones };
   const layout = {
     latencyMs: plan.latencyMs,
     clockSpread: anyOf(random, [0, 0.048]),
@@ -109,6 +116,7 @@ function drawPlan(random: Random): Plan {
     way: anyOf(random, ['proxy', 'direct name', 'direct name', 'cluster', 'cluster'] as const),
     episodes: Array.from({ length: EPISODES }, drawEpisode),
     hasReadingProxy: random.below(4) === 0,
+    zones: anyOf(random, [[], [], [], ['a', 'b', 'a'], ['a', 'b', 'b'], ['a', 'b', 'c']]),
   };
 }
 
@@ -143,6 +151,9 @@ class Run {
       }
       clients.add(history, i === 0 ? 'proxy' : plan.way, 'consumer', READER_PAUSE_MS);
     }
+    for (const { port } of cluster.proxies) clients.listen(histories[0], () => port);
+    if (plan.way === 'direct name') clients.listen(histories[0], () => cluster.masterOf(1).port + DIRECT_PORT_OFFSET);
+    if (plan.zones.length > 0) await this.loseZone();
     for (const steps of plan.episodes) {
       await cluster.runFor(300);
       clients.hurry();
@@ -153,6 +164,25 @@ class Run {
     clients.isStopped = true;
     await cluster.runUntil(() => clients.waitingSince(Infinity) === undefined);
     for (const history of histories) await this.judge(history);
+  }
+
+  /** The zone has the master, its neighbours and a config server. The group must go on without it, and without an operator. */
+  private async loseZone(): Promise<void> {
+    const { cluster, plan } = this;
+    const zoneOf = ({ port }: Process): string => plan.zones[(port % 10) - 1];
+    await cluster.runFor(300);
+    const master = cluster.masterOf(1);
+    const lost = [cluster.configs[0], ...cluster.servers.filter((each) => zoneOf(each) === zoneOf(master))];
+    cluster.trace(`STEP lose a zone: ${lost.map(({ name }) => name).join(', ')}`);
+    cluster.probes.saw('zones lost');
+    for (const each of lost) each.kill('power');
+    const limitMs = cluster.state.settings['down-after-ms'] + FAILOVER_MS_MAX;
+    const isServing = (): boolean => {
+      const successor = cluster.masterOf(1);
+      return successor !== master && successor.node.gate === null && !successor.node.areWritesPaused;
+    };
+    await cluster.runUntil(isServing, limitMs, 'the group does not go on without a zone');
+    await this.recover();
   }
 
   private async take([name, victim, forMs, thenMs = 0]: Step, isFirst: boolean): Promise<void> {

@@ -11,7 +11,7 @@ interface Mutant {
 const SILENT_MS = 6000;
 
 function aimed(way: Plan['way'], replicas: number, ...steps: Step[]): Plan {
-  return { way, replicas, files: 'everysec', latencyMs: 3, hasReadingProxy: false, episodes: [steps] };
+  return { way, replicas, files: 'everysec', latencyMs: 3, hasReadingProxy: false, zones: [], episodes: [steps] };
 }
 
 export const MUTANTS: Readonly<Partial<Record<Failpoint, Mutant>>> = {
@@ -43,6 +43,16 @@ export const MUTANTS: Readonly<Partial<Record<Failpoint, Mutant>>> = {
       hasReadingProxy: true,
     },
   },
+  'message-before-confirmation': {
+    breaks: /shown/,
+    plan: aimed('direct name', 1, ['isolate', 'master and proxy', SILENT_MS]),
+  },
+  'confirmer-in-same-zone': {
+    breaks: /liveness|lost/,
+    plan: { ...aimed('proxy', 2), zones: ['a', 'b', 'a'] },
+  },
+  // The link returns before a patient client would give up.
+  'abandoned-write-kept': { breaks: /late/, plan: aimed('proxy', 1, ['cut from master', 'proxy', 700]) },
   'abandoned-write-resent': { breaks: /late/, plan: aimed('proxy', 2, ['freeze', 'master', SILENT_MS]) },
   'stalled-proxy-reads-on': { breaks: /late/, plan: aimed('proxy', 1, ['freeze', 'proxy', SILENT_MS]) },
 };

@@ -1,0 +1,211 @@
+/**
+ * What happens around replies that wait for a stalled replica, by each way in, on virtual time.
+ */
+import { describe, expect, test } from 'vitest';
+import { Random } from '../../../src/base';
+import { setFailpoint, type Failpoint } from '../../../src/base/failpoints';
+import type { Connection } from '../../../src/net';
+import { VirtualStage } from '../../cluster/moves/virtual-stage';
+import { HOST } from '../../sim/real-nodes/process';
+
+const DIRECT_PORT_OFFSET = 50;
+const WAYS = {
+  'direct port': (stage: VirtualStage) => stage.masterOf(1).port + DIRECT_PORT_OFFSET,
+  proxy: (stage: VirtualStage) => stage.proxies[0].port,
+};
+
+async function play(scenario: (stage: VirtualStage) => Promise<void>, bug: Failpoint | null = null): Promise<void> {
+  const groups = [{ priorities: [100, 100], files: 'everysec', hasQuorum: false }] as const;
+  const layout = { latencyMs: 0.2, clockSpread: 0, groups, owners: [1], settings: {}, hasMirror: false };
+  const stage = new VirtualStage(new Random(1), layout, null);
+  stage.groups = [1];
+  for (const { port, settings } of stage.servers) Object.assign(settings, { 'direct-port': port + DIRECT_PORT_OFFSET });
+  let played: Promise<void> | undefined;
+  setFailpoint(bug);
+  const { fault } = await stage.simulate(1, () => (played = stage.runFor(2000).then(() => scenario(stage))));
+  setFailpoint(null);
+  await played;
+  expect(fault).toBeNull();
+}
+
+async function open(stage: VirtualStage, port: number, ...lines: string[]) {
+  const client = { text: '', isClosed: false, connection: null as Connection | null };
+  const handler = {
+    received: (bytes: Uint8Array, start: number, end: number) =>
+      void (client.text += Buffer.from(bytes.subarray(start, end)).toString()),
+    closed: () => void (client.isClosed = true),
+  };
+  stage.outside.connect({ host: HOST, port }, handler, (each) => (client.connection = each));
+  await stage.runUntil(() => client.connection !== null, 1000, 'no connection');
+  for (const line of lines) {
+    client.connection!.write(Buffer.from(`${line}\r\n`));
+    await stage.runFor(5);
+  }
+  return client;
+}
+
+const stallReplica = (stage: VirtualStage, forMs: number) => stage.membersOf(1, 'replica')[0].pause(forMs);
+
+const FILL = ['RPUSH {t}list a b c d', 'ZADD {t}zset 1 a 2.5 b inf c', 'SADD {t}set a b c'];
+const READ = ['LRANGE {t}list 0 -1', 'ZRANGE {t}zset 0 -1 WITHSCORES', 'SORT {t}set ALPHA'];
+const POPS = [
+  'LPOP {t}list',
+  'RPOP {t}list 2',
+  'LPOP {t}list 9',
+  'BLPOP {t}none {t}list 0',
+  'BRPOP {t}list 1',
+  'LMPOP 2 {t}none {t}list LEFT COUNT 3',
+  'LMPOP 1 {t}list RIGHT',
+  'BLMPOP 0 1 {t}list left COUNT 2',
+  'ZPOPMIN {t}zset',
+  'ZPOPMAX {t}zset 3',
+  'BZPOPMAX {t}zset 0',
+  'ZMPOP 1 {t}zset MIN COUNT 2',
+  'BZMPOP 0 1 {t}zset MAX',
+  'SPOP {t}set',
+  'SPOP {t}set 5',
+];
+
+describe.each(Object.entries(WAYS))('%s', (_, portOf) => {
+  test.each([
+    [2, 'finish'],
+    [3, 'destroy'],
+  ] as const)('each kind of pop is undone if its client leaves first (RESP%i, %s)', (protocol, leave) =>
+    play(async (stage) => {
+      await stage.viaProxy(...FILL);
+      const before = await stage.viaProxy(...READ);
+      for (const pop of POPS) {
+        stallReplica(stage, 200);
+        const client = await open(stage, portOf(stage), `HELLO ${protocol}`, pop);
+        await stage.runFor(100);
+        const { length } = client.text;
+        client.connection![leave]();
+        await stage.runFor(300);
+        expect(client.text.slice(length), pop).toMatch(/^(-ERR .* put back\r\n)?$/);
+        expect(await stage.viaProxy(...READ), pop).toEqual(before);
+      }
+    }),
+  );
+
+  test('a client that stays, or that ends its input with its pop, gets the element', () =>
+    play(async (stage) => {
+      await stage.viaProxy(FILL[0]);
+      stallReplica(stage, 400);
+      const clients = [
+        await open(stage, portOf(stage), 'LPOP {t}list'),
+        await open(stage, portOf(stage), 'LPOP {t}list'),
+      ];
+      clients[1].connection!.finish();
+      await stage.runFor(600);
+      clients[0].connection!.destroy();
+      await stage.runFor(100);
+      expect(clients.map(({ text }) => text)).toEqual(['$1\r\na\r\n', '$1\r\nb\r\n']);
+      expect(await stage.viaProxy(READ[0])).toEqual([['c', 'd']]);
+    }));
+
+  test('workers that give up during a stall of five seconds lose no job', () =>
+    play(async (stage) => expect(await jobsAfterStall(stage, portOf(stage))).toBe(20)));
+
+  test('a message of a transaction or script, and a keyspace event, leave with the reply and in their order', () =>
+    play(async (stage) => {
+      await stage.viaProxy('CONFIG SET notify-keyspace-events K$');
+      await stage.runFor(1000);
+      const subscriber = await open(stage, portOf(stage), 'SUBSCRIBE {t}news __keyspace@0__:{t}order');
+      await stage.runFor(100);
+      stallReplica(stage, 500);
+      const script = `"redis.call('PUBLISH', KEYS[1], 'word-2') return redis.call('INCR', KEYS[1])"`;
+      const writer = await open(
+        stage,
+        portOf(stage),
+        'MULTI\r\nPUBLISH {t}news word-1\r\nSET {t}order paid\r\nEXEC',
+        `EVAL ${script} 1 {t}news`,
+        'PUBLISH {t}news word-3',
+      );
+      await stage.runFor(400);
+      expect(subscriber.text).not.toContain('message');
+      await stage.runFor(300);
+      expect(subscriber.text.match(/word-\d|\bset\b/g)).toEqual(['word-1', 'set', 'word-2', 'word-3']);
+      expect(writer.text).toMatch(/\*2\r\n:1\r\n\+OK\r\n:1\r\n:1\r\n$/);
+    }));
+
+  test('nobody hears of an order that a failover loses, and its subscribers are closed', () =>
+    play(async (stage) => {
+      const [master, port] = [stage.masterOf(1), portOf(stage)];
+      const subscriber = await open(stage, port, 'SUBSCRIBE {t}news');
+      await stage.runFor(100);
+      master.cutFrom([...stage.configs, ...stage.membersOf(1, 'replica')]);
+      const writer = await open(stage, port, 'MULTI\r\nSET {t}order paid\r\nPUBLISH {t}news word\r\nEXEC');
+      await stage.runFor(50);
+      writer.connection!.destroy();
+      await stage.runUntil(() => stage.masterOf(1) !== master, 10_000, 'no failover');
+      stage.network.healAll();
+      await stage.recover();
+      expect([subscriber.text.includes('word'), subscriber.isClosed]).toEqual([false, true]);
+      expect(await stage.viaProxy('GET {t}order')).toEqual([null]);
+    }));
+});
+
+/** Ten workers wait for a job each, and give up after 2 s. Returns the number of jobs that they have got or that are left. */
+async function jobsAfterStall(stage: VirtualStage, port: number): Promise<number> {
+  const workers = [];
+  for (let i = 0; i < 10; i++) workers.push(await open(stage, port, 'BRPOP {t}queue 0'));
+  stallReplica(stage, 5000);
+  for (let i = 0; i < 20; i++) {
+    await open(stage, port, `LPUSH {t}queue job-${i}`);
+    await stage.runFor(95);
+  }
+  const delivered = workers.filter(({ text }) => text.includes('job')).length;
+  for (const { connection } of workers) connection!.finish();
+  await stage.runFor(5000);
+  const [left] = (await stage.viaProxy('LRANGE {t}queue 0 -1')) as string[][];
+  expect(new Set(left).size).toBe(left.length);
+  return delivered + left.length;
+}
+
+test('without the rule, those workers lose their jobs at the direct port', () =>
+  play(async (stage) => expect(await jobsAfterStall(stage, WAYS['direct port'](stage))).toBe(10), 'held-pop-dropped'));
+
+test('the other replies of a pipeline stay, and its pops return in their order and to their database', () =>
+  play(async (stage) => {
+    await stage.viaProxy('SELECT 1', FILL[0]);
+    stallReplica(stage, 300);
+    const lines = 'SELECT 1\r\nLPOP {t}list\r\nINCR {t}n\r\nLPOP {t}list 2\r\nSELECT 0\r\nINCR {t}n';
+    const client = await open(stage, WAYS['direct port'](stage), lines);
+    await stage.runFor(100);
+    client.connection!.finish();
+    await stage.runFor(150);
+    expect(client.text).toBe('+OK\r\n');
+    await stage.runFor(300);
+    expect(client.text.replace(/-ERR.*back/g, '-')).toBe('+OK\r\n-\r\n:1\r\n-\r\n+OK\r\n:1\r\n');
+    expect(await stage.viaProxy('SELECT 1', READ[0])).toEqual(['OK', ['a', 'b', 'c', 'd']]);
+  }));
+
+test('a pop whose reply becomes the error of `write-quorum 1` is undone', () =>
+  play(async (stage) => {
+    await stage.viaProxy(FILL[0]);
+    expect(await stage.tell(stage.masterOf(1), 'CONFIG SET write-quorum 1')).toEqual(['OK']);
+    await stage.runFor(1000);
+    stallReplica(stage, 4000);
+    const client = await open(stage, WAYS['direct port'](stage), 'LPOP {t}list');
+    await stage.runFor(5000);
+    expect([client.text[0], await stage.viaProxy(READ[0])]).toEqual(['-', [['a', 'b', 'c', 'd']]]);
+  }));
+
+test.each([20, 100, 300])(
+  'a write is called back from a stuck connection if its client leaves after %i ms',
+  (patienceMs) =>
+    play(async (stage) => {
+      await stage.viaProxy('SET k first');
+      const patient = await open(stage, stage.proxies[0].port, 'PING');
+      stage.proxies[0].cutFrom([stage.masterOf(1)]);
+      patient.connection!.write(Buffer.from('INCR n\r\n'));
+      const client = await open(stage, stage.proxies[0].port, 'SET k old');
+      await stage.runFor(patienceMs);
+      client.connection!.finish();
+      await stage.tell(stage.proxies[1], 'SET k new');
+      await stage.runFor(500 - patienceMs);
+      stage.network.healAll();
+      await stage.runFor(2000);
+      expect([patient.text, await stage.viaProxy('GET k', 'GET n')]).toEqual(['+PONG\r\n:1\r\n', ['new', '1']]);
+    }),
+);
