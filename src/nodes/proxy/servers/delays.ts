@@ -37,6 +37,8 @@ export class Delays {
   private readonly askedMs = new WeakMap<Backend, number>();
   /** The links with writes of clients that have given up, each with the number of replies after which it has none. */
   private readonly abandoned = new WeakMap<Link, number>();
+  /** The clients of each connection. The next check forgets these lists. */
+  private readonly clientLists = new Map<Backend, { clients: ReadonlySet<Session>; madeMs: number }>();
   private readonly calledBackMs = new WeakMap<Backend, number>();
   /** The connections whose servers have last answered that they pause writes. */
   private readonly paused = new WeakSet<Backend>();
@@ -74,13 +76,24 @@ export class Delays {
     const nowMs = this.node.world.clock.monotonicMs();
     for (const backend of this.node.backends.all) {
       const { answered, link, owed } = backend;
-      if (link === null || owed === 0 || !backend.clients.includes(session)) continue;
+      if (link === null || owed === 0) continue;
+      if (!backend.isWatched) this.watch(backend);
+      if (!this.hasCommandsOf(backend, session, nowMs)) continue;
       this.abandoned.set(link, answered + owed);
       if (hasGivenUp) putBackWhenAnswered(this.node, session, backend);
-      if (!backend.isWatched) this.watch(backend);
       if (this.askAtMs.get(backend) !== Infinity) this.askAtMs.delete(backend);
       this.callBackIfStuck(backend, nowMs);
     }
+  }
+
+  /** Thousands of clients may give up together, so they share a list that was made after their last commands were sent. */
+  private hasCommandsOf(backend: Backend, session: Session, nowMs: number): boolean {
+    let list = this.clientLists.get(backend);
+    if (list === undefined || list.madeMs <= session.lastActiveMs) {
+      list = { clients: new Set(backend.clients), madeMs: nowMs };
+      this.clientLists.set(backend, list);
+    }
+    return list.clients.has(session);
   }
 
   private isAbandoned({ answered, link }: Backend): boolean {
@@ -102,6 +115,7 @@ export class Delays {
     const { watched } = this;
     const nowMs = this.node.world.clock.monotonicMs();
     this.watched = [];
+    this.clientLists.clear();
     for (const backend of watched) {
       backend.isWatched = false;
       const isShared = (backend.isShared || isOfReaders(backend)) && backend.member.role === 'master';
