@@ -191,7 +191,7 @@ test('a pop whose reply becomes the error of `write-quorum 1` is undone', () =>
     expect([client.text[0], await stage.viaProxy(READ[0])]).toEqual(['-', [['a', 'b', 'c', 'd']]]);
   }));
 
-test.each([20, 100, 300])(
+test.each([30, 100, 300])(
   'a write is called back from a stuck connection if its client leaves after %i ms',
   (patienceMs) =>
     play(async (stage) => {
@@ -209,3 +209,24 @@ test.each([20, 100, 300])(
       expect([patient.text, await stage.viaProxy('GET k', 'GET n')]).toEqual(['+PONG\r\n:1\r\n', ['new', '1']]);
     }),
 );
+
+test('a write that waits for a new connection is dropped if its client leaves, unless it has never waited', () =>
+  play(async (stage) => {
+    const [proxy] = stage.proxies;
+    await stage.viaProxy('SET k first');
+    proxy.cutFrom([stage.masterOf(1)]);
+    // The write of the first client is called back, so the others find no connection.
+    for (const [line, waitMs] of [
+      ['SET other old', 100],
+      ['SET k old', 100],
+      ['SET piped new', 0],
+    ] as const) {
+      const client = await open(stage, proxy.port, line);
+      await stage.runFor(waitMs);
+      client.connection!.finish();
+      await stage.runFor(10);
+    }
+    stage.network.healAll();
+    await stage.runFor(2000);
+    expect(await stage.viaProxy('GET other', 'GET k', 'GET piped')).toEqual([null, 'first', 'new']);
+  }));

@@ -5,7 +5,8 @@
  * A client that gives up closes its connection. But the proxy sees only the end of the input, as from a client that closes
  * its sending side and waits for the replies. So the writes of such a client run while all goes well, and never once
  * they are *late*: they were held for a server or by CLIENT PAUSE, they must be sent again, or the client has got no
- * reply for LATE_MS. The client then gets the replies to the commands before that write, and is closed.
+ * reply for LATE_MS. That time is only STUCK_MS for a client that *has waited*: it has ended its input some time after its
+ * commands, and not together with them. The client then gets the replies to the commands before that write, and is closed.
  *
  * The end of the input may lie behind bytes that the proxy has not read, because it has paused the socket or has not run.
  * Then the session is *in doubt*. Before a late write of it runs, the proxy *listens*: it reads on until the socket is quiet.
@@ -16,6 +17,10 @@ import type { Session } from './session';
 
 /** It is below the second after which impatient clients give up, and above the usual pauses of a loaded machine. */
 export const LATE_MS = 750;
+/** A shorter silence may be the round trip to another zone. TCP waits 200 ms before it repeats lost packets again. */
+export const STUCK_MS = 50;
+/** A busy proxy may see the end of the input this much later than the commands that came with it. */
+const WAITED_MS_MIN = 20;
 /** For so long after a delay, its bytes may still arrive. TCP repeats lost packets at growing intervals. */
 export const DOUBT_MS = 3000;
 /** A client whose commands are held is read from up to this amount, so that most clients need no listening. */
@@ -34,6 +39,9 @@ export class Presence {
   /** Whether the next write must pass `verdict`. */
   isLate = false;
   hasInputEnded = false;
+  hasWaited = false;
+  /** When the proxy last paused or resumed the reading. An end of the input may have been unread until then. */
+  resumedMs = -Infinity;
   /** Whether a write was dropped. */
   isGivenUp = false;
   private isListening = false;
@@ -76,7 +84,7 @@ export class Presence {
   review(nowMs: number): void {
     const { session } = this;
     if (this.isBackedUp && !session.isGone) this.servedMs = nowMs;
-    else if (nowMs - this.servedMs >= LATE_MS) this.noteDelay();
+    else if (nowMs - this.servedMs >= (this.hasWaited ? STUCK_MS : LATE_MS)) this.noteDelay();
     this.noteFlow();
   }
 
@@ -88,7 +96,9 @@ export class Presence {
   /** The client sends no more. Unless its connection is closed, it may still wait for its replies. */
   noteEnd(isClosed: boolean): void {
     if (this.hasInputEnded) return;
+    const heardMs = Math.max(this.session.lastActiveMs, this.resumedMs);
     this.hasInputEnded = true;
+    this.hasWaited = this.node.world.clock.monotonicMs() - heardMs >= WAITED_MS_MIN;
     this.node.delays.clientLeft(this.session, isClosed);
   }
 

@@ -499,6 +499,7 @@ export class Session extends ClientState implements ConnectionHandler {
     this.isReadingPaused = mustPause;
     if (mustPause) this.connection.pauseReading();
     else this.connection.resumeReading();
+    this.presence.resumedMs = this.node.world.clock.monotonicMs();
   }
 
   // ── output ───────────────────────────────────────────────────────────────────────────────────────────────────

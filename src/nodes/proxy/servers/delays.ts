@@ -12,7 +12,7 @@
  */
 import { isFailpointOn } from '../../../base';
 import { infoField } from '../../../parts/metrics';
-import { LATE_MS } from '../clients/presence';
+import { LATE_MS, STUCK_MS } from '../clients/presence';
 import type { Session } from '../clients/session';
 import { putBackWhenAnswered } from '../commands/put-back';
 import type { ProxyNode } from '../proxy-node';
@@ -25,8 +25,6 @@ import { hasOnlyOneCommand } from './retries';
 
 const DELAY_MS = 10;
 const ASK_AGAIN_MS = 250;
-/** A shorter silence may be the round trip to another zone. TCP waits 200 ms before it repeats lost packets again. */
-const STUCK_MS = 50;
 const NOBODY = { session: null, take(): void {} };
 
 export class Delays {
@@ -63,16 +61,14 @@ export class Delays {
 
   /** The input of this client has ended. */
   clientLeft(session: Session, isClosed: boolean): void {
-    const { lastActiveMs, lastSpec, owed } = session;
-    const { clock, timers } = this.node.world;
+    const { lastSpec, owed, presence } = session;
     if (owed === 0 || (owed === 1 && !mayWrite(lastSpec!)) || isFailpointOn('abandoned-write-resent')) return;
-    // A client that ends its input together with its commands, as nc does, has not waited and so has not given up.
-    const hasGivenUp = isClosed || clock.monotonicMs() - lastActiveMs >= DELAY_MS;
-    if (hasGivenUp && !isFailpointOn('abandoned-write-kept')) this.noteAbandoned(session, true);
-    else timers.after(LATE_MS, () => session.owed > 0 && this.noteAbandoned(session, false));
+    // A closed session forgets its commands, so they cannot be looked for later.
+    if ((presence.hasWaited || isClosed) && !isFailpointOn('abandoned-write-kept')) this.noteAbandoned(session);
+    else this.node.world.timers.after(LATE_MS, () => session.owed > 0 && this.noteAbandoned(session));
   }
 
-  private noteAbandoned(session: Session, hasGivenUp: boolean): void {
+  private noteAbandoned(session: Session): void {
     const nowMs = this.node.world.clock.monotonicMs();
     for (const backend of this.node.backends.all) {
       const { answered, link, owed } = backend;
@@ -80,7 +76,7 @@ export class Delays {
       if (!backend.isWatched) this.watch(backend);
       if (!this.hasCommandsOf(backend, session, nowMs)) continue;
       this.abandoned.set(link, answered + owed);
-      if (hasGivenUp) putBackWhenAnswered(this.node, session, backend);
+      if (session.presence.hasWaited) putBackWhenAnswered(this.node, session, backend);
       if (this.askAtMs.get(backend) !== Infinity) this.askAtMs.delete(backend);
       this.callBackIfStuck(backend, nowMs);
     }

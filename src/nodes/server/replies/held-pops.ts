@@ -18,7 +18,7 @@ import { SUPERUSER } from '../replay';
 import { Session } from '../session';
 
 /** A client that closes sooner after its command has not waited for the reply. It wants its pop to stand, as in Redis. */
-const WAITED_MS_MIN = 10;
+const WAITED_MS_MIN = 20;
 const AGAIN_MS = 25;
 const PUT_BACK = ascii('-ERR the reply could not be sent in time, so the popped elements were put back\r\n');
 
