@@ -1,10 +1,11 @@
 /**
  * What happens around replies that wait for a stalled replica, by each way in, on virtual time.
  */
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { Random } from '../../../src/base';
 import { setFailpoint, type Failpoint } from '../../../src/base/failpoints';
 import type { Connection } from '../../../src/net';
+import { ScriptRunner as Runner } from '../../../src/nodes/server/scripts/runner';
 import { VirtualStage } from '../../cluster/moves/virtual-stage';
 import { HOST } from '../../sim/real-nodes/process';
 
@@ -229,4 +230,70 @@ test('a write that waits for a new connection is dropped if its client leaves, u
     stage.network.healAll();
     await stage.runFor(2000);
     expect(await stage.viaProxy('GET other', 'GET k', 'GET piped')).toEqual([null, 'first', 'new']);
+  }));
+
+test.each(['freeze', 'pause', 'cut'])('a client that leaves during a short %s brings no error to the others', (how) =>
+  play(async (stage) => {
+    const [proxy] = stage.proxies;
+    const lines = ['INCR n', 'PUBLISH news x', 'MULTI\r\nINCR {t}o\r\nPUBLISH {t}c x\r\nEXEC', 'GET k\r\nSET k 1'];
+    for (const line of lines) {
+      const other = await open(stage, proxy.port, 'PING');
+      if (how === 'freeze') stage.masterOf(1).pause(200);
+      else if (how === 'pause') await stage.tell(stage.masterOf(1), 'CLIENT PAUSE 200 WRITE');
+      else proxy.cutFrom([stage.masterOf(1)]);
+      const leaver = await open(stage, proxy.port, 'SET other old');
+      other.connection!.write(Buffer.from(`${line}\r\n`));
+      await stage.runFor(60);
+      leaver.connection!.finish();
+      await stage.runFor(130);
+      stage.network.healAll();
+      await stage.runFor(1500);
+      expect(other.text, line).toMatch(/^\+PONG\r\n[^]*(:\d|OK)\r\n$/);
+    }
+  }),
+);
+
+test('a direct client that sends more commands while it waits gets its pop back too', () =>
+  play(async (stage) => {
+    await stage.viaProxy(FILL[0]);
+    stallReplica(stage, 500);
+    const client = await open(stage, WAYS['direct port'](stage), 'LPOP {t}list');
+    await stage.runFor(300);
+    client.connection!.write(Buffer.from('PING\r\n'));
+    client.connection!.destroy();
+    await stage.runFor(500);
+    expect(await stage.viaProxy(READ[0])).toEqual([['a', 'b', 'c', 'd']]);
+  }));
+
+test('a write without a reply does not delay its keyspace event', () =>
+  play(async (stage) => {
+    const port = WAYS['direct port'](stage);
+    await stage.viaProxy('CONFIG SET notify-keyspace-events K$');
+    await stage.runFor(1000);
+    const subscriber = await open(stage, port, 'SUBSCRIBE __keyspace@0__:k');
+    await open(stage, port, 'CLIENT REPLY OFF', 'SET k 1', 'SET k 2', 'SET k 3');
+    expect(subscriber.text.match(/message/g)).toHaveLength(3);
+  }));
+
+test('nothing is put back in the middle of a long script', () =>
+  play(async (stage) => {
+    const [{ node }, port] = [stage.masterOf(1), WAYS['direct port'](stage)];
+    await stage.viaProxy(FILL[0]);
+    await stage.tell(stage.masterOf(1), 'CONFIG SET busy-reply-threshold 100');
+    // The virtual clock stands still in a script, so each slice ends at once, and the next begins after 10 ms.
+    const spy = vi.spyOn(Runner.prototype, 'isSliceOver').mockReturnValue(true);
+    onTestFinished(() => spy.mockRestore());
+    const nextSlice = node.suspension['nextSlice'];
+    Object.assign(node.suspension, { nextSlice: () => void node.world.timers.after(10, nextSlice) });
+    stallReplica(stage, 600);
+    const client = await open(stage, port, 'LPOP {t}list');
+    const length = "redis.call('LLEN', KEYS[1])";
+    const script = `local a = ${length} repeat until redis.call('INFO', 'clients'):find('maxclients:77') return {a, ${length}}`;
+    const scripter = await open(stage, port, `EVAL "${script}" 1 {t}list`);
+    await stage.runFor(200);
+    client.connection!.destroy();
+    await stage.runFor(50);
+    node.settings.set('maxclients', ['77'], 'client');
+    await stage.runFor(2000);
+    expect([scripter.text, await stage.viaProxy(READ[0])]).toEqual(['*2\r\n:3\r\n:3\r\n', [['a', 'b', 'c', 'd']]]);
   }));

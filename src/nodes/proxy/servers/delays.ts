@@ -8,7 +8,7 @@
  *
  * A write can be called back only by closing its connection. That is done as soon as its client has given up and the connection
  * is *stuck*: the server is frozen or out of reach, or has paused its writes. The commands of other clients on that connection are
- * then sent again (retries.ts).
+ * then sent again (retries.ts). If one of those would get an error instead, the connection has LATE_MS to recover.
  */
 import { isFailpointOn } from '../../../base';
 import { infoField } from '../../../parts/metrics';
@@ -21,7 +21,7 @@ import type { Backend } from './backend';
 import { READERS_PAIR, type Lanes } from './lanes';
 import type { Link } from './link';
 import { errorTextOf } from './replies';
-import { hasOnlyOneCommand } from './retries';
+import { canRecoverAll, hasOnlyOneCommand } from './retries';
 
 const DELAY_MS = 10;
 const ASK_AGAIN_MS = 250;
@@ -37,7 +37,6 @@ export class Delays {
   private readonly abandoned = new WeakMap<Link, number>();
   /** The clients of each connection. The next check forgets these lists. */
   private readonly clientLists = new Map<Backend, { clients: ReadonlySet<Session>; madeMs: number }>();
-  private readonly calledBackMs = new WeakMap<Backend, number>();
   /** The connections whose servers have last answered that they pause writes. */
   private readonly paused = new WeakSet<Backend>();
   private readonly check = (): void => this.checkAll();
@@ -98,12 +97,12 @@ export class Delays {
 
   private callBackIfStuck(backend: Backend, nowMs: number): void {
     const isAsked = this.askAtMs.get(backend) === Infinity;
-    const suspectMs = this.paused.has(backend) ? -Infinity : isAsked ? this.askedMs.get(backend)! : Infinity;
-    const silentMs = nowMs - Math.max(suspectMs, backend.log.oldestSentMs, backend.lastHeardMs);
-    // The commands of the other clients may lose their connection only a few times.
-    const isTooSoon = nowMs - (this.calledBackMs.get(backend) ?? -Infinity) < LATE_MS;
-    if (silentMs < STUCK_MS || isTooSoon || !backend.losesNoReply) return;
-    this.calledBackMs.set(backend, nowMs);
+    const { lastHeardMs, log } = backend;
+    const silentMs = nowMs - Math.max(log.oldestSentMs, lastHeardMs);
+    // A server that has paused its writes runs them in the order of their arrival, so a short pause needs nothing.
+    const isStuck = isAsked && silentMs >= STUCK_MS && nowMs - this.askedMs.get(backend)! >= STUCK_MS;
+    const isLate = (isAsked || this.paused.has(backend)) && nowMs - log.oldestSentMs >= LATE_MS;
+    if (!backend.losesNoReply || !(isLate || (isStuck && canRecoverAll(this.node, backend)))) return;
     backend.sever();
   }
 

@@ -181,6 +181,16 @@ export abstract class Pipeline implements Flushable {
   // ── replies ──────────────────────────────────────────────────────────────────────────────────────────────────
 
   /** The clients that have commands in flight. */
+  /** Yields each command that was written and is not answered, with its ticket. A command is valid until the next one. */
+  *writtenCommands(): Generator<[Ticket, ReceivedCommand]> {
+    const writtenEnd = this.answered + this.owed - this.unwritten;
+    let number = this.answered;
+    for (const ticket of this.inFlight.toArray()) {
+      const end = Math.min(writtenEnd, number + (ticket === OWN ? 1 : ticket.owed));
+      for (; number < end; number++) yield [ticket, this.log.commandAt(number)];
+    }
+  }
+
   get clients(): Session[] {
     return this.inFlight.toArray().flatMap(({ client }) => client ?? []);
   }

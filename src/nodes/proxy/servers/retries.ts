@@ -306,6 +306,20 @@ export class Retries {
   }
 }
 
+/** Whether each client that still waits would get its reply if this connection were lost, and the same master answered. */
+export function canRecoverAll(node: ProxyNode, backend: Backend): boolean {
+  const readers = new Set<Session>();
+  for (const [ticket, command] of backend.writtenCommands()) {
+    const { client } = ticket;
+    if (client === null || client.presence.hasWaited || client.isClosed) continue;
+    const spec = resolve(commands, command)!;
+    if (lossesOf(ticket) >= RETRIES_MAX || mayPublish(node, spec, command)) return false;
+    if (isPlainRead(spec)) readers.add(client);
+    else if (mayWrite(spec) && readers.has(client)) return false;
+  }
+  return true;
+}
+
 /** Whether the proxy must first find out if a client is still there. It asks about all of them at once. */
 function awaitsWriters({ writers }: Loss): boolean {
   return writers.map(({ presence }) => presence.verdict()).includes('wait');

@@ -28,7 +28,10 @@ interface Held {
   offset: number;
 }
 
-type Host = Pick<DataNode, 'broker' | 'controlPlane' | 'memory' | 'quorum' | 'suspension' | 'turn' | 'world'>;
+type Host = Pick<
+  DataNode,
+  'broker' | 'controlPlane' | 'memory' | 'quorum' | 'replication' | 'suspension' | 'turn' | 'world'
+>;
 
 export class HeldMessages implements Flushable {
   inTurn = false;
@@ -40,13 +43,15 @@ export class HeldMessages implements Flushable {
   /** Whether a new message must go through `add`. */
   holds(mayAnnounceWrite: boolean): boolean {
     if (!this.queue.isEmpty()) return true;
-    return mayAnnounceWrite && this.node.quorum !== null && !isFailpointOn('message-before-confirmation');
+    // While too few replicas are online, no write runs.
+    return mayAnnounceWrite && this.node.quorum?.refusal === null && !isFailpointOn('message-before-confirmation');
   }
 
   /** Keeps a copy of the message, and later passes it to `send`. */
   add(channel: Bytes, message: Bytes, send: Send): void {
-    const isFull = this.heldBytes > HELD_BYTES_MAX || this.node.memory.account.isExhausted;
-    if (isFull) this.drop('too many have waited for the replicas');
+    const { isExhausted, marginBytes } = this.node.memory.account;
+    if (this.heldBytes > (isExhausted ? marginBytes : HELD_BYTES_MAX))
+      this.drop('too many have waited for the replicas');
     const bytes = Buffer.concat([channel, message].map(({ buffer, start, end }) => buffer.subarray(start, end)));
     this.queue.push({ bytes, channelBytes: channel.length, send, offset: Infinity });
     this.heldBytes += bytes.length + HEAP_BYTES_PER_MESSAGE;
@@ -63,9 +68,12 @@ export class HeldMessages implements Flushable {
     // The writes of a suspended script have no offsets yet.
     if (queue.isEmpty() || node.suspension.isActive) return;
     const { quorum } = node;
+    const hasNew = queue.peekBack()!.offset === Infinity;
     for (let i = queue.length - 1; queue.peekAt(i)?.offset === Infinity && i >= 0; i--)
       queue.peekAt(i)!.offset = quorum?.keys.lastOffset ?? 0;
     this.confirm(quorum?.confirmedOffset ?? Infinity);
+    // A write without a reply asks the replicas for nothing.
+    if (hasNew && !queue.isEmpty() && quorum?.isHolding === false) node.replication.waits.needsRequest = true;
     if (quorum !== null && (quorum.refusal !== null || quorum.isLacking)) this.drop('too few replicas confirm writes');
   }
 

@@ -27,6 +27,8 @@ export interface HeldPop {
   readonly spec: CommandSpec;
   readonly args: ReceivedCommand;
   readonly database: number;
+  /** When the command has arrived, monotonic ms. */
+  readonly arrivedMs: number;
   readonly start: number;
   readonly end: number;
 }
@@ -48,12 +50,21 @@ export class HeldPops {
     if (numbering !== null || replyHold === null || end <= start || isFailpointOn('held-pop-dropped')) return;
     const { pops } = replyHold;
     while (!pops.isEmpty() && pops.peekFront()!.start < outputBytes) pops.shift();
-    pops.push({ spec, args: BatchedCommand.copyOf(args), database: database.index, start, end });
+    pops.push({
+      spec,
+      args: BatchedCommand.copyOf(args),
+      database: database.index,
+      arrivedMs: session.lastActiveMs,
+      start,
+      end,
+    });
   }
 
   /** The client has ended its input or closed its connection. */
   clientLeft(session: Session): void {
-    if (this.node.world.clock.monotonicMs() - session.lastActiveMs >= WAITED_MS_MIN) this.putBack(session);
+    const oldest = session.replyHold?.pops.toArray().find(({ start }) => start >= session.outputBytes);
+    if (oldest !== undefined && this.node.world.clock.monotonicMs() - oldest.arrivedMs >= WAITED_MS_MIN)
+      this.putBack(session);
   }
 
   /** Puts back the pops whose replies have not left. An error takes the place of each, for a client that still reads. */
@@ -83,7 +94,9 @@ export class HeldPops {
   private run(undoings: readonly Undoing[], stream: string): void {
     const { node } = this;
     // The successor may never have got the pops, and would then have the elements twice.
-    if (node.isReplica || node.replication.isStopped || node.replication.history.id !== stream) return;
+    if (node.isReplica || node.replication.isStopped || node.replication.history.id !== stream)
+      return this.reportLoss('this node is no longer the master, and its successor may have the pop');
+    if (node.suspension.isActive) return void node.world.timers.after(AGAIN_MS, () => this.run(undoings, stream));
     node.beginBatch();
     const waitsFrom = undoings.findIndex((undoing) => !this.tryToRun(undoing));
     if (waitsFrom !== 0) node.blocking.serve();
@@ -107,12 +120,12 @@ export class HeldPops {
     if (misplacement === null) node.dispatch.executeNested(session, spec, args);
     else session.reply.error(misplacement);
     node.discardedReplies.clear();
-    if (session.reply.errors !== errors)
-      node.world.log(
-        'warning',
-        `An element that was popped for a client that has left is lost: ${session.reply.lastError}`,
-      );
+    if (session.reply.errors !== errors) this.reportLoss(session.reply.lastError);
     return true;
+  }
+
+  private reportLoss(reason: string): void {
+    this.node.world.log('warning', `An element that was popped for a client that has left is not put back: ${reason}`);
   }
 }
 

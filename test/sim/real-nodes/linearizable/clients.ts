@@ -5,6 +5,7 @@
  * A client that has waited for its patience closes its connection, and goes on elsewhere. The network is watched for the
  * values of writes, because only a write that was delayed on its way to a data node, where nobody could call it back, may run late.
  */
+import { LATE_MS } from '../../../../src/nodes/proxy/clients/presence';
 import type { Reply } from '../../../../src/resp';
 import type { VirtualConnection } from '../../virtual-network';
 import { anyOf, type Cluster } from '../cluster';
@@ -96,7 +97,8 @@ export class Clients {
   wasDelayed(older: Call, newer: Call): boolean {
     const knownMs = older.endedMs + this.cluster.layout.latencyMs + 1;
     const readMs = this.readMs.get(older.id)!;
-    const couldBeStopped = this.sentByProxy.has(older.id) && readMs > knownMs + CALL_BACK_MS_MAX;
+    const couldBeStopped =
+      this.sentByProxy.has(older.id) && readMs > knownMs + this.graceMsOf(older) + CALL_BACK_MS_MAX;
     const isExcused = this.sentMs.get(older.id)! <= knownMs && readMs >= newer.calledMs && !couldBeStopped;
     if (isExcused) this.cluster.probes.saw('late writes excused');
     else
@@ -104,6 +106,15 @@ export class Clients {
         `${older.id} was sent at ${this.sentMs.get(older.id)}, and read at ${this.readMs.get(older.id)}`,
       );
     return isExcused;
+  }
+
+  /** A proxy waits longer before it closes a connection on which another client has a message, which it cannot send again. */
+  private graceMsOf({ calledMs, client, endedMs }: Call): number {
+    const others = this.all.flatMap(({ calls, name }) => (name === client ? [] : calls));
+    const overlaps = (call: Call): boolean => call.calledMs < endedMs + CALL_BACK_MS_MAX && call.endedMs > endedMs;
+    return others.some((call) => call.kind === 'order' && overlaps(call))
+      ? Math.max(0, calledMs + LATE_MS - endedMs)
+      : 0;
   }
 
   private note(times: Map<number, number>, { host, peer }: VirtualConnection, bytes: Uint8Array): void {
