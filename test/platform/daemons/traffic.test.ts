@@ -4,6 +4,7 @@
 import { setTimeout } from 'node:timers/promises';
 import { Redis } from 'ioredis';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { VERSION } from '../../../src/base';
 import type * as Admin from '../../../src/platform/admin';
 import { slotOf, slotOfBytes } from '../../../src/slots';
 import { build } from '../../harness/daemon';
@@ -224,6 +225,7 @@ test('PROXY LIST has the fields of its type; the compiler checks the other repli
     'lease-left-ms': expect.any(Number) as number,
     version: expect.any(Number) as number,
     'renewed-ms-ago': expect.any(Number) as number,
+    release: VERSION,
     problem: '',
   };
   expect(await control('PROXY', 'LIST')).toEqual([row, row]);

@@ -44,6 +44,7 @@ export class Clients {
   /** By the value of a write, when it was last sent to a data node, and when one last read it. */
   private readonly sentMs = new Map<number, number>();
   private readonly readMs = new Map<number, number>();
+  private readonly ports = new Map<Call, number | null>();
   private readonly sentByProxy = new Set<number>();
 
   /** @param hasReadingProxy whether only readers use the first proxy */
@@ -109,8 +110,11 @@ export class Clients {
   }
 
   /** A proxy waits longer before it closes a connection on which another client has a message, which it cannot send again. */
-  private graceMsOf({ calledMs, client, endedMs }: Call): number {
-    const others = this.all.flatMap(({ calls, name }) => (name === client ? [] : calls));
+  private graceMsOf(older: Call): number {
+    const { calledMs, client, endedMs } = older;
+    const others = this.all
+      .flatMap(({ calls, name }) => (name === client ? [] : calls))
+      .filter((call) => this.ports.get(call) === this.ports.get(older));
     const overlaps = (call: Call): boolean => call.calledMs < endedMs + CALL_BACK_MS_MAX && call.endedMs > endedMs;
     return others.some((call) => call.kind === 'order' && overlaps(call))
       ? Math.max(0, calledMs + LATE_MS - endedMs)
@@ -165,6 +169,7 @@ export class Clients {
       if (this.isStopped) return;
       const call = history.begin(followUp ?? anyOf(random, ROLES[role]), name, time.nowMs);
       calls.push(call);
+      this.ports.set(call, port);
       const replies = yield call.commands;
       history.end(call, replies.at(-1)!, time.nowMs);
       if (cluster.print !== null) cluster.trace(`{${history.tag}} at ${port}: ${String(call)}: ${replies.join(' ')}`);

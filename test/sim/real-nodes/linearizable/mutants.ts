@@ -52,7 +52,10 @@ export const MUTANTS: Readonly<Partial<Record<Failpoint, Mutant>>> = {
     plan: { ...aimed('proxy', 2), zones: ['a', 'b', 'a'] },
   },
   // The link returns before a patient client would give up.
-  'abandoned-write-kept': { breaks: /late/, plan: aimed('proxy', 1, ['cut from master', 'proxy', 700]) },
+  'abandoned-write-kept': {
+    breaks: /late/,
+    plan: aimed('proxy', 1, ...Array<Step>(4).fill(['cut from master', 'proxy', 700, 1000])),
+  },
   'abandoned-write-resent': { breaks: /late/, plan: aimed('proxy', 2, ['freeze', 'master', SILENT_MS]) },
   'stalled-proxy-reads-on': { breaks: /late/, plan: aimed('proxy', 1, ['freeze', 'proxy', SILENT_MS]) },
 };
