@@ -46,7 +46,7 @@ export const AT_PROXIES = 4;
 
 const FIRST_MESSAGES_MS = 5000;
 const FIRST_MESSAGES_BYTES_MAX = 32 * MIB;
-const HEAP_BYTES_PER_MESSAGE = 400;
+export const HEAP_BYTES_PER_MESSAGE = 400;
 
 interface FirstMessages {
   readonly formerMaster: string;

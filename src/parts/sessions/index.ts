@@ -44,4 +44,4 @@ export { waitHandlers } from './wait-handlers';
 export { ClientMemory, clientParts, UNREAD_BYTES_MAX } from './client-memory';
 export { FanOut, pushProtocolOf } from './fan-out';
 export { Rehearsal } from './rehearsal';
-export { IS_POP, putBackOf } from './pops';
+export { IS_POP, putBackOf, WAITED_MS_MIN } from './pops';

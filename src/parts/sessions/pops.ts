@@ -10,6 +10,12 @@ import { AggregateHead, encodeCommand, replyEnd, replyTypes } from '../../resp';
 /** A pop may have more elements than a command may have arguments. So they are put back in commands of so many words. */
 const WORDS_MAX = 4096;
 
+/**
+ * A client that closes sooner after its command has not waited for the reply, and wants that command to stand, as in Redis.
+ * A busy node may see the end of the input this much later than the commands that came with it.
+ */
+export const WAITED_MS_MIN = 20;
+
 /** By the id of a command. */
 export const IS_POP = commands.all.map(({ name }) => /^B?[LRSZ]M?POP(?:MIN|MAX)?$/.test(name));
 

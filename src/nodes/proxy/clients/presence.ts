@@ -12,6 +12,7 @@
  * Then the session is *in doubt*. Before a late write of it runs, the proxy *listens*: it reads on until the socket is quiet.
  */
 import { isFailpointOn, KIB, MIB } from '../../../base';
+import { WAITED_MS_MIN } from '../../../parts/sessions';
 import type { ProxyNode } from '../proxy-node';
 import type { Session } from './session';
 
@@ -19,8 +20,6 @@ import type { Session } from './session';
 export const LATE_MS = 750;
 /** A shorter silence may be the round trip to another zone. TCP waits 200 ms before it repeats lost packets again. */
 export const STUCK_MS = 50;
-/** A busy proxy may see the end of the input this much later than the commands that came with it. */
-const WAITED_MS_MIN = 20;
 /** For so long after a delay, its bytes may still arrive. TCP repeats lost packets at growing intervals. */
 export const DOUBT_MS = 3000;
 /** A client whose commands are held is read from up to this amount, so that most clients need no listening. */

@@ -180,7 +180,6 @@ export abstract class Pipeline implements Flushable {
 
   // ── replies ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** The clients that have commands in flight. */
   /** Yields each command that was written and is not answered, with its ticket. A command is valid until the next one. */
   *writtenCommands(): Generator<[Ticket, ReceivedCommand]> {
     const writtenEnd = this.answered + this.owed - this.unwritten;
@@ -191,6 +190,7 @@ export abstract class Pipeline implements Flushable {
     }
   }
 
+  /** The clients that have commands in flight. */
   get clients(): Session[] {
     return this.inFlight.toArray().flatMap(({ client }) => client ?? []);
   }

@@ -11,11 +11,10 @@
 import Denque from 'denque';
 import { Bytes, isFailpointOn, MIB } from '../../../base';
 import type { Flushable } from '../../../net';
-import { AT_CHANNELS, AT_PROXIES, AT_SHARDS } from '../broker';
+import { AT_CHANNELS, AT_PROXIES, AT_SHARDS, HEAP_BYTES_PER_MESSAGE } from '../broker';
 import type { DataNode } from '../data-node';
 
 const HELD_BYTES_MAX = 256 * MIB;
-const HEAP_BYTES_PER_MESSAGE = 400;
 
 type Send = (channel: Bytes, message: Bytes) => unknown;
 

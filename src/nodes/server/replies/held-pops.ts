@@ -11,14 +11,12 @@ import { ascii, isFailpointOn } from '../../../base';
 import { commands, resolve, type CommandSpec } from '../../../commands';
 import { NO_CONNECTION } from '../../../net';
 import { STREAM_LIMITS } from '../../../parts/replication';
-import { putBackOf } from '../../../parts/sessions';
+import { putBackOf, WAITED_MS_MIN } from '../../../parts/sessions';
 import { BatchedCommand, CommandParser, type ReceivedCommand } from '../../../resp';
 import type { DataNode } from '../data-node';
 import { SUPERUSER } from '../replay';
 import { Session } from '../session';
 
-/** A client that closes sooner after its command has not waited for the reply. It wants its pop to stand, as in Redis. */
-const WAITED_MS_MIN = 20;
 const AGAIN_MS = 25;
 const PUT_BACK = ascii('-ERR the reply could not be sent in time, so the popped elements were put back\r\n');
 
