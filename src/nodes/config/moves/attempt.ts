@@ -48,6 +48,8 @@ export class Attempt {
   private releases = 0;
   private nextHoldMs = 0;
   private sealedHold = 0;
+  /** The last hold in which the exporter has lost its copy, so that it cannot seal it. */
+  private failedHold = 0;
   /** For a relay: the position of the stock master's stream after the proxies have let go. */
   private position: { readonly hold: number; readonly words: readonly (string | number)[] } | null = null;
   private floor: { readonly hold: number; readonly position: Position | null } | null = null;
@@ -146,18 +148,23 @@ export class Attempt {
     const isSealed = isSettled && (this.sealedHold === hold || isFailpointOn('give-without-seal'));
     const needsFloor = this.target.members.length > 1;
     if (isSealed && (!needsFloor || this.floor?.hold === hold)) return this.give(hold);
+    if (this.failedHold === hold) return this.release(hold, this.report?.problem || 'the copy has begun again');
     const limitMs = this.holdLimitMs * (isSettled ? 1 : PROXIES_SHARE);
     if (this.heldMs >= limitMs) {
       const late = isSettled ? `group ${move.target} has not confirmed the end` : context.proxyBlocker(hold);
-      this.nextHoldMs = context.nowMs + backOffMs(RETRY_MS_MIN, RETRY_MS_MAX, this.releases++);
       this.allowMoreTime();
-      return this.propose({ does: 'release-slots', hold, reason: `${late} within ${limitMs} ms` });
+      return this.release(hold, `${late} within ${limitMs} ms`);
     }
     this.advanceAfter(limitMs - this.heldMs);
     if (!isSettled) return;
     if (isSealed) return this.askFloor(hold);
     if (this.via !== '' && this.position?.hold !== hold) return this.askPosition(hold);
     this.ask(['SEAL', attempt, hold, ...(this.position?.words ?? [])], SEAL_POLL_MS, hold);
+  }
+
+  private release(hold: number, reason: string): void {
+    this.nextHoldMs = this.context.nowMs + backOffMs(RETRY_MS_MIN, RETRY_MS_MAX, this.releases++);
+    this.propose({ does: 'release-slots', hold, reason });
   }
 
   private give(hold: number): void {
@@ -206,7 +213,9 @@ export class Attempt {
       this.askAtMs = context.nowMs + pauseMs;
       this.why = typeof report === 'string' ? `${address}: ${report}` : report.problem;
       this.report = typeof report === 'string' ? null : report;
-      if (this.report?.phase === 'sealed' && hold !== 0) this.sealedHold = hold;
+      const phase = hold === 0 ? undefined : this.report?.phase;
+      if (phase === 'sealed') this.sealedHold = hold;
+      else if (phase !== undefined && phase !== 'following') this.failedHold = hold;
       this.advance();
     });
   }

@@ -29,8 +29,8 @@ export class GateKeeper implements Patience {
   private readonly clock: AwakeClock;
   private view = ClusterView.empty;
   private owned: readonly SlotId[] = [];
-  /** When the first command began to wait under this view; null if none has. */
-  private waitsSinceMs: number | null = null;
+  /** When the first command began to wait under this view, by the view that its client routes by. */
+  private readonly waitsSinceMs = new Map<Session['routedVersion'], number>();
   /** When the config servers were asked whether there is a newer view; null if they have answered. */
   private askedMs: number | null = null;
   /** The time counts from the first refusal after the answer, so a slow node does not ask without end. */
@@ -60,9 +60,8 @@ export class GateKeeper implements Patience {
     const limitMs = namesView
       ? PROXY_WAIT_MS
       : holdMsMax(view.settings['move-hold-ms'] ?? HOLD_MS_UNKNOWN) + WAIT_MARGIN_MS;
-    this.waitsSinceMs ??= nowMs;
     this.isAnyHeld = true;
-    return nowMs - this.waitsSinceMs < limitMs;
+    return nowMs - this.waitsSinceMs.getOrInsert(session.routedVersion, nowMs) < limitMs;
   }
 
   update(): void {
@@ -80,8 +79,10 @@ export class GateKeeper implements Patience {
     for (const { attempt, hold, slots, source, target } of view.moves) {
       if (source === group && this.isLeaving(attempt)) set(parseSlots(slots), CLOSED);
       if (target !== group) continue;
-      // A newer view, which is on its way, may give them to this group.
-      const mayBeOurs = hold !== 0 || moves.isBehind || (moves.importer?.sealedHold ?? 0) !== 0;
+      // A newer view, which is on its way, may give them to this group. The importer knows that this cannot be before its
+      // seal. Until then it must answer the proxies, because the seal waits for their last commands.
+      const { importer } = moves;
+      const mayBeOurs = moves.isBehind || (importer?.move.attempt === attempt ? importer.sealedHold : hold) !== 0;
       set(parseSlots(slots), mayBeOurs ? CLOSED : AWAY);
       for (const slot of parseSlots(slots)) hidden.add(slot);
     }
@@ -118,7 +119,7 @@ export class GateKeeper implements Patience {
     const { gate, owned: ownedBefore, view: before } = this;
     this.view = view;
     this.owned = group === GROUP_NONE ? [] : view.slotsOf(group);
-    if (view !== before) this.waitsSinceMs = null;
+    if (view !== before) this.waitsSinceMs.clear();
     const isSame = layoutOf(view, this.owned) === layoutOf(before, ownedBefore);
     if (view.databases.signature !== before.databases.signature) this.touchRehomed(before, group);
     if (!isSame || view.cluster !== before.cluster) gate.ownersVersion = view.version;
