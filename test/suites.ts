@@ -40,7 +40,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'cluster/common': 'stored-settings',
   'cluster/forming': 'forming new-address reshaping',
   'cluster/moves': 'full-cache script-keys',
-  'cluster/surroundings': 'clocks quorum',
+  'cluster/surroundings': 'clocks quorum restarts',
   compatibility: 'open-redis redis-8-setups',
   'compatibility/clients': 'node-redis script-packages',
   'compatibility/oracle': 'dump rdb-files',

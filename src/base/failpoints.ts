@@ -18,6 +18,7 @@ export const FAILPOINTS = [
   'attestation-trusted', 'better-copy-destroyed', 'blocked-write-repeated', 'busy-taken-for-down',
   'closed-link-counted', 'commit-beyond-append', 'commit-old-term', 'confirmer-in-same-zone',
   'confirmer-not-awaited', 'copy-not-emptied-first',
+  'crash-taken-for-power-loss', 'power-loss-keeps-standing',
   'crashed-master-in-sync', 'demoted-master-not-repointed', 'disks-forgotten', 'dispatch-ignores-view',
   'duplicate-append-acked', 'end-without-role-check', 'failover-freezes-members', 'floor-ignored',
   'flush-reaches-arriving', 'foreign-slots-served', 'forget-leases-on-new-leader', 'founder-ignores-cluster',

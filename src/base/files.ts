@@ -67,6 +67,8 @@ export interface Files {
   modifiedMs(path: string): number | null;
   /** The same, but a copy, a move or a change of owner counts too. No program can set this time. */
   touchedMs(path: string): number | null;
+  /** @internal Names this run of the operating system, with which bytes that are not synced may end; '' if that is unknown. */
+  bootId?(): string;
   /** Removes a directory with all that is in it. */
   removeFolderLater(path: string, done: (error: Error | null) => void): void;
   /**

@@ -41,6 +41,7 @@ import {
   writeSync,
 } from 'node:fs';
 import { join, sep } from 'node:path';
+import { bootId } from './system/cgroup';
 import { lockDirectory } from './system/lock-file';
 import { diskSpaceOf } from './system/disk-space';
 import { assert, type CacheError } from './errors';
@@ -94,6 +95,10 @@ export class RealFiles implements Files {
 
   modifiedMs(path: string): number | null {
     return attempt('look at', path, () => unlessMissing(() => statSync(path).mtimeMs));
+  }
+
+  bootId(): string {
+    return bootId();
   }
 
   touchedMs(path: string): number | null {

@@ -16,6 +16,8 @@ export interface Copy extends Candidate {
   readonly generation: number;
   /** A replica lacks at most the writes that were on their way to it. The master lacks nothing. */
   readonly isInSync: boolean;
+  /** See `MemberReport.keptRunId`. */
+  readonly keptRunId?: string | undefined;
 }
 
 /** The generations of copies that have no place in the history. */
@@ -106,7 +108,7 @@ export class Copies {
       candidate.stream === this.streams.at(-1) &&
       !isBelowFloor(report, this.group, lastSeen) &&
       isWithinLagLimit(candidate, { masterOffset: lastSeen?.offset ?? -1, lagLimitBytes, isForced: false });
-    return { ...candidate, isInSync, generation: this.generationOf(candidate, report) };
+    return { ...candidate, isInSync, keptRunId: report.keptRunId, generation: this.generationOf(candidate, report) };
   }
 
   private ofMaster(candidate: Candidate, replicas: readonly Copy[]): Copy {
@@ -114,6 +116,7 @@ export class Copies {
     const report = master.report!;
     const isInSync =
       report.runId === masterRunId ||
+      report.keptRunId === masterRunId ||
       report.cleanRunIds?.includes(masterRunId) === true ||
       isFailpointOn('crashed-master-in-sync');
     const generation = this.generationOf(candidate, report);

@@ -39,5 +39,6 @@ export {
   type MemberStatus,
   type Position,
 } from './report';
-export { knownLossBytes, successionOf } from './succession';
+export { isOnlyCopyLost, knownLossBytes, successionOf } from './succession';
 export { switchTarget, verdictOn, verdictOnRestart, type Replacement } from './verdict';
+export { holdsData } from './returning';

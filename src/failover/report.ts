@@ -44,6 +44,8 @@ export interface MemberReport {
   readonly isLeftBehind?: boolean;
   /** The earlier processes whose data it has loaded completely, because they stopped cleanly. */
   readonly cleanRunIds?: readonly string[];
+  /** An earlier process has ended in this boot, and it has all that this one has acknowledged or confirmed. @internal */
+  readonly keptRunId?: string;
   /** A stock server has an append-only file, from which it loads recent data but no position. */
   readonly hasUnpositionedLog?: boolean;
 }
@@ -93,6 +95,8 @@ export interface MemberStatus {
   readonly isGone?: boolean;
   /** It keeps no files, so its data end with its process. */
   readonly isVolatile?: boolean;
+  /** It is a master that keeps files, and its new process has none of them. @internal */
+  readonly isBlank?: boolean;
   /** Its process is one of the recorded confirmers of its master, or may be one if the record is missing. @internal */
   readonly isConfirmer?: boolean;
   /** Milliseconds since its last reply. */

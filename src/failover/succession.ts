@@ -6,7 +6,8 @@
  * - a member that is in sync answers (copies.ts), or
  * - no absent member can bring newer data than the best one that answers.
  *
- * A member that has restarted is not in sync, whatever it had before. The exception is a master that stopped cleanly.
+ * A member that has restarted is not in sync, whatever it had before. But a master that stopped cleanly keeps its
+ * standing, and so does a master or a confirmer that has ended in the same boot and has whole files.
  * The model is Kafka's set of in-sync replicas with KIP-966.
  *
  * That is the rule for `write-quorum 0`. Each kind of that setting has one, and confirmation.ts has its counterpart.
@@ -15,7 +16,8 @@
  * than k replicas may be unaccounted for, and no priority outranks an offset. Then none of them needs to be in sync, either.
  *
  * With `write-quorum auto`, the record of the confirmers takes the place of being in sync. The last confirmed write may be
- * on any one of them, so all must answer, and a successor needs as much as each. If the master was alone, it is awaited.
+ * on any one of them, so all must answer, and a successor needs as much as each. If the master was alone, it is awaited,
+ * even when it answers without its files: its disk may only be missing, and a person must know of that loss.
  * A recovery of the config servers loses that record. Then each replica may be a confirmer, and one must be in sync too.
  */
 import { isFailpointOn } from '../base';
@@ -123,18 +125,28 @@ export function successionOf(group: DataEvidence, rules: SuccessionRules): Succe
 function awaitedOf(rule: Rule, group: DataEvidence, copies: Copies): string[] {
   const { master, replicas } = group;
   if (copies.master?.isInSync === true) return [];
+  if (isOnlyCopyLost(group, copies)) return [master.id];
   const best = copies.all.at(0);
   const mayHaveGotMore = ({ hasAtMost, isGone, isReachable }: NamedStatus): boolean => {
     // A silent replica may have returned to its master unseen, and confirmed a write.
     const isCertain = !rule.countsAnyReplica || isGone === true || isReachable;
     return !hasAtMost || !isCertain || best === undefined || !copies.reaches(best, hasAtMost);
   };
-  const isWitness = ({ id }: NamedStatus): boolean => copies.all.some((one) => one.memberId === id && !one.isRestarted);
+  const isWitness = ({ id }: NamedStatus): boolean =>
+    copies.all.some((one) => one.memberId === id && (!one.isRestarted || one.keptRunId !== undefined));
   const unaccounted = replicas.filter((member) => !isWitness(member) && (member.isConfirmer || mayHaveGotMore(member)));
   if (rule.isCovered(group, copies, unaccounted)) return [];
   return [master, ...unaccounted]
     .filter((member) => copies.absent.includes(member) && mayBringData(member, rule.losesNothing))
     .map(({ id }) => id);
+}
+
+/** Whether the master has returned without its files, and no other member can have its last writes. */
+export function isOnlyCopyLost({ confirmers, master, replicas }: DataEvidence, copies: Copies): boolean {
+  if (master.isBlank !== true || copies.master === null) return false;
+  if (confirmers == null) return replicas.length === 0;
+  const hasFloor = (copy: Copy): boolean => copy.generation >= 0 && copies.reaches(copy, confirmers.floor);
+  return confirmers.runIds.length === 0 || (copies.absent.length === 0 && !copies.all.some(hasFloor));
 }
 
 function hasCopyInSync({ all }: Copies): boolean {
@@ -149,10 +161,14 @@ function hasUnrecordedConfirmer({ confirmers }: DataEvidence, replicas: readonly
 function hasAllConfirmed(copy: Copy, group: DataEvidence, copies: Copies): boolean {
   const { confirmers, lastSeen, master, replicas } = group;
   if (confirmers!.runIds.length === 0) return false;
-  // A process that has restarted, or has given its data up for a snapshot, no longer knows what it has confirmed.
+  // A process that has lost its standing, or has given its data up for a snapshot, no longer knows what it has confirmed.
   const isMatched = (runId: string): boolean =>
     copies.all.some(
-      (one) => one.runId === runId && one.isHealthy && one.generation >= 0 && compareCopies(copy, one) >= 0,
+      (one) =>
+        [one.runId, one.keptRunId].includes(runId) &&
+        one.isHealthy &&
+        one.generation >= 0 &&
+        compareCopies(copy, one) >= 0,
     );
   const { report } = [master, ...replicas].find(({ id }) => id === copy.memberId)!;
   return (

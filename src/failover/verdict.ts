@@ -51,13 +51,14 @@ export function verdictOn(group: GroupEvidence, attempts: Attempts): Verdict {
 
 /** The part of the verdict that decides whether a new process is accepted as the master. */
 export function verdictOnRestart(group: GroupEvidence): Verdict {
-  if (!isRestarted(group) || group.replicas.length === 0 || isFailpointOn('restarted-master-goes-on')) return 'stays';
-  const { lastSeen, master, nowMs, replicas } = group;
+  if (!isRestarted(group) || isFailpointOn('restarted-master-goes-on')) return 'stays';
+  const { lastSeen, master, masterRunId, nowMs, replicas } = group;
+  if (replicas.length === 0 && master.isBlank !== true) return 'stays';
   const sinceMs = master.runSinceMs;
   const { copies, successor } = successionOf(group, { sinceMs, excluded: replicas.map(({ id }) => id) });
   const own = copies.master;
   const lacksData = failover('restarted', `${master.id} was restarted and lacks data`);
-  if (own === null || master.report!.role !== 'master') return lacksData;
+  if (own === null || master.report!.role !== 'master' || master.isBlank === true) return lacksData;
   const hasLost = lastSeen !== null && (own.stream !== lastSeen.stream || own.offset < lastSeen.offset);
   if (!own.isInSync && (hasLost || isBelowFloor(master.report!, group, lastSeen))) return lacksData;
   const isAnyDue = replicas.some((replica) => replica.isReachable && !isNewerThan(replica, sinceMs));
@@ -66,7 +67,7 @@ export function verdictOnRestart(group: GroupEvidence): Verdict {
   const givesWay =
     group.isSelfFencing &&
     !group.isPaused &&
-    !own.isInSync &&
+    master.report!.cleanRunIds?.includes(masterRunId) !== true &&
     successionOf(group, { sinceMs }).successor?.memberId !== master.id;
   return givesWay ? failover('restarted', `${master.id} has crashed, and a replica has all its data`) : 'stays';
 }

@@ -17,14 +17,18 @@ export async function withMachines<Result>(
   parent: string,
   work: (machines: Machine[]) => Promise<Result>,
   flags: readonly string[] = [],
-  places: readonly Pick<Zone, 'enter' | 'host'>[] = HOSTS.map((host) => ({ host, enter: [] })),
+  places: readonly (Pick<Zone, 'enter' | 'host'> & { readonly flags?: readonly string[] })[] = HOSTS.map((host) => ({
+    host,
+    enter: [],
+  })),
   programsOf?: (host: string) => string,
 ): Promise<Result> {
   const directory = mkdtempSync(join(parent, 'machines-'));
   writeFileSync(join(directory, 'secret'), randomUUID(), { mode: 0o600 });
   const peers = places.map(({ host }) => host).join();
   const machines = places.map(
-    ({ enter, host }) => new Machine(directory, host, ['--peers', peers, ...flags], enter, programsOf?.(host)),
+    ({ enter, flags: own = [], host }) =>
+      new Machine(directory, host, ['--peers', peers, ...flags, ...own], enter, programsOf?.(host)),
   );
   const crashAll = (): void => machines.forEach((machine) => machine.crash());
   process.prependOnceListener('exit', crashAll);

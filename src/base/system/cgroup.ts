@@ -108,3 +108,8 @@ export class Cgroup {
     return parts.map((_, i) => parts.slice(0, i + 1).join('/'));
   }
 }
+
+/** Names this run of the kernel; '' on other systems than Linux. */
+export function bootId(): string {
+  return systemFile('/proc/sys/kernel/random/boot_id').trim();
+}

@@ -11,7 +11,7 @@ import { constants as osConstants } from 'node:os';
 import { join } from 'node:path';
 import { getSystemErrorName } from 'node:util';
 import { openAddon } from './addon';
-import { systemFile } from './cgroup';
+import { bootId, systemFile } from './cgroup';
 import { packagePath } from './package-path';
 
 interface LockAddon {
@@ -89,8 +89,7 @@ function isUsedByFormerVersion(directory: string): boolean {
     const [state, ...fields] = systemFile(`/proc/${id}/stat`)
       .replace(/^.*\) /s, '')
       .split(' ');
-    if (state !== 'Z' && fields[18] === start && systemFile('/proc/sys/kernel/random/boot_id').trim() === boot)
-      return true;
+    if (state !== 'Z' && fields[18] === start && bootId() === boot) return true;
     rmSync(join(directory, name), { force: true });
   }
   return false;

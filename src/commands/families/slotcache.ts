@@ -222,6 +222,15 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(N) where N is the number of recent writes',
   },
+  'SLOTCACHE PUTBACK': {
+    usage: 'first end [first end ...]',
+    flags: 'noscript no_multi loading stale no_auth',
+    reply: 'OK',
+    does: 'Puts back what the commands with these numbers have taken, if their replies have not left. A range excludes its end.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(N) where N is the size of the replies that wait',
+  },
   'SLOTCACHE RELEASE': {
     usage: '',
     flags: 'admin noscript',

@@ -446,7 +446,8 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
     }
     const id = this.workers.firstClientId + this.nextSessionId++;
     const isPlain = (role === 'sentinel' || !this.middleware?.length) && this.login === null;
-    const session = new Session(id, this, connection, role);
+    const session = new Session(id, this, connection, role === 'zone' ? null : role);
+    if (role === 'zone') this.sentinel.zones.accepted(session);
     if (!isPlain) session.handTo(new GatewayClient(this, session));
     this.sessions.set(session.id, session);
     this.absence.accepted(session);

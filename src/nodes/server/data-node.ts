@@ -57,7 +57,7 @@ import type { WriteQuorum } from './replication/write-quorum';
 import { DiskHold } from './replies/disk-hold';
 import { isOverOutputLimit } from './replies/output-limits';
 import { HeldMessages } from './replies/held-messages';
-import { HeldPops } from './replies/held-pops';
+import { HeldTakes } from './replies/held-takes';
 import { Pushes } from './replies/pushes';
 import { ReplyGate } from './replies/reply-gate';
 import { Scripting } from './scripts/scripting';
@@ -157,7 +157,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
   readonly proxySessions: ProxySessions = new ProxySessions(this);
   readonly pushes: Pushes = new Pushes(this);
   readonly broker: Broker = new Broker(this, this.pushes);
-  readonly heldPops: HeldPops = new HeldPops(this);
+  readonly heldTakes: HeldTakes = new HeldTakes(this);
   readonly heldMessages: HeldMessages = new HeldMessages(this);
   readonly keyEvents: KeyEvents;
   readonly tracing: Tracing;
@@ -463,6 +463,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
       this.clusterClients.holds(session, spec, args)
     )
       return true;
+    if (this.quorum !== null && this.memory.clients.areLarge && this.quorum.delays(session, spec, args)) return true;
     if (this.pauses.mode === 'none') return false;
     const runsScript = (spec.flags & FLAG_RUNS_SCRIPT) !== 0 && args !== undefined;
     return this.pauses.holds(session, spec, runsScript ? this.scripting.flagsOf(spec, args) : spec.flags);

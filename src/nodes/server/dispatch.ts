@@ -43,7 +43,6 @@ import {
   DEBUG_NOT_ALLOWED,
   execAborted,
   FOR_SUBSCRIBERS,
-  IS_POP,
   NOT_IN_TRANSACTION,
   notForSubscribers,
 } from '../../parts/sessions';
@@ -58,6 +57,7 @@ import { handlers } from './handlers';
 import { takeNote } from './moves/notes';
 import { NodeCall, type NodeHandler } from './node-call';
 import { SUPERUSER } from './replay';
+import { notingTakes } from './replies/held-takes';
 import { REPLY_OFF, TURN_OUTPUT_BYTES_UNCHECKED, type Session } from './session';
 import { RenamedCommands } from './settings/renamed-commands';
 import type { Transaction } from './transaction';
@@ -404,8 +404,8 @@ export class Dispatch {
         if (hasPropagated) quorum?.keys.addCommand(spec, args, journal.offset);
         if (hasWritten) this.holdReply(session, repliesBefore);
         else if (quorum !== null && quorum.keys.hasAny) this.holdIfUnconfirmed(session, spec, args, repliesBefore);
-        if (IS_POP[spec.id] && hasChanged && quorum !== null && this.call.mayBlock)
-          node.heldPops.add(session, spec, args, repliesBefore);
+        if (node.heldTakes.open !== null && !journal.isInUnit)
+          node.heldTakes.close(session, repliesBefore, node.changes - changesBefore);
       }
     }
     if (this.compression.isBehind) this.compression.catchUp();
@@ -535,12 +535,12 @@ export class Dispatch {
 }
 
 /** The few commands that a cluster concerns get their extra step here, so that the others pay nothing for it. */
-function handlerFor({ name }: CommandSpec): NodeHandler | null {
+function handlerFor({ id, name }: CommandSpec): NodeHandler | null {
   const handler = handlers[name] ?? null;
   if (handler === null) return null;
   if (name === 'ECHO') return (call) => (call.isReplay ? takeNote(call) : handler(call));
   if (/^FUNCTION (DELETE|FLUSH|LOAD|RESTORE)$/.test(name)) return notingLibraries(handler);
-  if (!LISTS_KEYS.has(name)) return handler;
+  if (!LISTS_KEYS.has(name)) return notingTakes(id, handler);
   return (call) => {
     const { slotGate } = call.node;
     if (slotGate === null || call.isInScript) handler(call);

@@ -47,7 +47,7 @@ export interface SessionHost {
   readonly blocking: Blocking;
   readonly watches: Watches;
   readonly replyGate: ReplyGate;
-  readonly heldPops: { clientLeft(session: Session): void; putBack(session: Session): void };
+  readonly heldTakes: { clientLeft(session: Session): void; connectionEnds(session: Session): void };
   readonly replication: { readonly feeds: Feeds; readonly syncs: { disconnected(feed: ReplicaFeed): void } };
   /** The commands that were parsed together and are running now. */
   readonly batch: CommandBatch;

@@ -234,7 +234,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   private get isBackedUp(): boolean {
     const bytes = this.out.length + this.connection.unsentBytes;
     if (bytes <= UNREAD_BYTES_MAX || !this.mayDefer || this.feed !== null || this.subscriptions !== null) return false;
-    if (this.isLink) return true;
+    if (this.isLink || this.heldBytes > UNREAD_BYTES_MAX) return true;
     return bytes > UNREAD_BYTES_MAX + this.backedUpInputBytes && !closesSlowReaders(this.node.settings);
   }
 
@@ -576,7 +576,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     if (this.deferral === 'replies' && !this.isBackedUp) this.proceedLater();
   }
 
-  /** Sends the first bytes of the output. The rest is held back, and counts against the client's output limit. */
+  /** Sends the first bytes of the output. The rest is held back. */
   private flushFirst(bytes: number): void {
     const { connection, node, out } = this;
     if (bytes > 0) {
@@ -586,6 +586,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
       out.flushFirst(connection, bytes);
     }
     if (out.length > 0) node.checkOutputLimit(this);
+    if (bytes > 0 && this.deferral === 'replies' && !this.isBackedUp) this.proceedLater();
   }
 
   /** What the replies wait for, created at the first call; set by the parts of the node that hold replies back. */
@@ -596,6 +597,12 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   /** Total bytes of replies that were written for this client, both sent and unsent. */
   get repliedBytes(): number {
     return this.outputBytes + this.out.length;
+  }
+
+  /** The part of `unsentBytes` that waits for replicas. The client is slowed down for it instead of closed, if that is possible. */
+  get heldBytes(): number {
+    const held = this.replyHold?.byReplicas;
+    return held === undefined || held.isEmpty || !this.mayDefer ? 0 : this.repliedBytes - held.start;
   }
 
   /** Unsent bytes of replies; for a replica, the bytes of the stream that it has not received. */
@@ -609,7 +616,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.stopWaiting();
     this.closing = true;
     this.isKilled = true;
-    this.node.heldPops.putBack(this);
+    this.node.heldTakes.connectionEnds(this);
     this.dropReplies();
     this.connection.destroy();
   }
@@ -628,7 +635,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   /** ioredis leaves a former master in this way, and sends each command again whose reply it does not get. */
   inputEnded(): boolean {
     if (!this.isAtDirectPort) return false;
-    if (!this.hasInputEnded) this.node.heldPops.clientLeft(this);
+    if (!this.hasInputEnded) this.node.heldTakes.clientLeft(this);
     this.hasInputEnded = true;
     if (this.deferral === null) this.closeWhenAnswered();
     return true;
@@ -637,6 +644,8 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   /** The commands that a client has sent before it left would have run without a deferral. A proxy asks about its own. */
   private runDeferred(): void {
     if (this.deferral === null || this.isLink || this.routedVersion !== null) return;
+    // This client has given up, and may have sent newer writes elsewhere.
+    if (this.deferral === 'replies' && this.heldBytes > 0) return;
     this.mayDefer = false;
     this.replyMode = REPLY_OFF;
     this.proceed();
@@ -648,7 +657,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.stopWaiting();
     this.closing = true;
     this.parser.stop();
-    this.node.heldPops.clientLeft(this);
+    this.node.heldTakes.clientLeft(this);
     this.dropReplies();
     this.endTransaction();
     if (this.isReplica) this.node.replication.syncs.disconnected(this.feed!);
@@ -659,7 +668,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.out.clear();
     this.heldPushes?.clear();
     this.replyHold?.byReplicas.clear();
-    this.replyHold?.pops.clear();
+    this.replyHold?.takes.clear();
   }
 
   /** The line of CLIENT LIST. */

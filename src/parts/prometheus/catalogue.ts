@@ -161,7 +161,11 @@ export const CATALOGUE = {
     backend_connections: gauge('count', 'Open connections to servers.', 'group role'),
     route_version: gauge('number', 'The version of the view that the proxy routes by.'),
     route_stale_seconds: gauge('seconds', 'Time since a config server confirmed the view.'),
-    read_route_total: counter('count', 'Reads, by zone (local or remote) and role of their server.', 'target'),
+    read_route_total: counter(
+      'count',
+      "Reads, by the role of their server and its place: local (in the client's zone), remote (outside the proxy's), or unknown.",
+      'target',
+    ),
     hot_keys: gauge('count', 'Keys that reach hot-key-rate; at most 20 are counted.'),
     hot_key_qps: gauge('per second', 'Requests for a hot key. See the setting metrics-show-keys.', 'key'),
     tenants: gauge(

@@ -25,6 +25,8 @@ export interface BufferingClient {
   readonly gateway?: { readonly heldBytes: number } | null;
   readonly connection: Connection;
   readonly unsentBytes: number;
+  /** The part of `unsentBytes` that waits for replicas. No client is closed for it before memory is exhausted. */
+  readonly heldBytes?: number;
   /** The part of `unsentBytes` that `kill` frees at once. */
   readonly out: { readonly length: number };
   readonly lastActiveMs: number;
@@ -108,7 +110,9 @@ export class ClientMemory {
     const { account, leaving, node } = this;
     const overBytes = account.usedBytes - (account.fullBytes - account.marginBytes / 2);
     // A replica would begin its synchronisation again, and it is enough that the writers wait for it.
-    const clients = [...node.sessions.values()].filter(({ isReplica }) => account.isExhausted || isReplica !== true);
+    const clients = [...node.sessions.values()].filter(
+      ({ heldBytes = 0, isReplica }) => account.isExhausted || (isReplica !== true && heldBytes === 0),
+    );
     let excess = Math.min(overBytes, sum(clients, bytesOf) - account.marginBytes / 2) - sum([...leaving.values()]);
     for (const client of clients.sort((a, b) => bytesOf(b) - bytesOf(a))) {
       const bytes = bytesOf(client);

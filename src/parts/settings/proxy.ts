@@ -86,6 +86,14 @@ const FEATURE_SETTINGS = {
     }),
   ),
   'replica-tls-port': ofSetup(integer(0, { max: 65_535, immutable: true, does: 'As `replica-port`, under TLS.' })),
+  'zone-port': ofSetup(
+    integer(0, {
+      max: 65_535,
+      immutable: true,
+      does: 'A port like `port`, for applications that prefer the proxies of their own zone; 0 for none.',
+    }),
+  ),
+  'zone-tls-port': ofSetup(integer(0, { max: 65_535, immutable: true, does: 'As `zone-port`, under TLS.' })),
   'announce-tls-port': ofSetup(
     integer(0, {
       max: 65_535,

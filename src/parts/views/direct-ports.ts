@@ -108,3 +108,13 @@ export function hasDirectClients(view: ClusterView): boolean {
 export function directNameOf(name: string): string {
   return `${name}-direct`;
 }
+
+/** The master name that prefers the proxies and replicas of a zone, for a usual or a direct name. */
+export function zoneNameOf(stem: string, zone: string): string {
+  return `${stem}-zone-${zone}`;
+}
+
+export function parseZoneName(name: string): { readonly stem: string; readonly zone: string } | null {
+  const [, stem, zone] = /^(.+?)-zone-(.+)$/.exec(name) ?? [];
+  return stem === undefined ? null : { stem, zone };
+}

@@ -38,6 +38,10 @@ export const FINDING_KINDS = {
     'All its members have the same host address. Containers with different addresses on one machine are not noticed.',
   ],
   'one-zone': ['group', 'It has several members in one zone, and a copy is on its way to another.'],
+  'zone-needed': [
+    'cluster',
+    'It would stop, or need a person, if a certain zone failed. With only two zones, this is a note.',
+  ],
   'no-slots': ['cluster', 'Some slots belong to no group.'],
   'few-members': ['cluster', 'A group has fewer members than the shape asks for.'],
   'few-configs': ['cluster', 'Fewer config servers vote than it should have.'],

@@ -100,6 +100,8 @@ export {
   DIRECT_DELAYS,
   directGroupOf,
   directNameOf,
+  parseZoneName,
+  zoneNameOf,
   directPortsOf,
   hasDirectClients,
   hasDirectPorts,

@@ -42,16 +42,24 @@ export async function fullNameOf(host: string, resolvConf = systemFile('/etc/res
   return names.find((_, i) => answers[i].status === 'fulfilled') ?? host;
 }
 
-/** The file has no password, so it outlasts a change of the secret. TLS passes through; only the checks end it. */
-export function forHaproxy(url: URL, hosts: readonly string[]) {
+/**
+ * The file has no password, so it outlasts a change of the secret. TLS passes through; only the checks end it.
+ * @param near the hosts that get all connections while one of them serves, and their port for that
+ */
+export function forHaproxy(url: URL, hosts: readonly string[], near?: { hosts: readonly string[]; port: number }) {
   const tls = url.protocol === 'rediss:' ? ' check-ssl verify none' : '';
   const names = hosts.filter((host) => isIP(host) === 0);
-  const lineOf = (host: string, name: string, option: string): string =>
-    `  server ${name} ${addressText({ host, port: Number(url.port) })}${option}`;
+  const lineOf = (host: string, name: string, isSpare: boolean, option = ''): string => {
+    const isNear = near?.hosts.includes(host) === true;
+    const rank = isNear ? ' on-marked-up shutdown-backup-sessions' : isSpare || near ? ' backup' : '';
+    return `  server ${name} ${addressText({ host, port: isNear ? near.port : Number(url.port) })}${option}${rank}`;
+  };
   const servers = [
-    ...hosts.map((host) => lineOf(host, host, names.includes(host) ? ' resolvers system resolve-prefer ipv4' : '')),
+    ...hosts.map((host) =>
+      lineOf(host, host, false, names.includes(host) ? ' resolvers system resolve-prefer ipv4' : ''),
+    ),
     ...(names.length > 0 ? ['  # These keep the address of the start, for names that only /etc/hosts has.'] : []),
-    ...names.map((host) => lineOf(host, `${host}-at-start`, ' backup')),
+    ...names.map((host) => lineOf(host, `${host}-at-start`, true)),
   ];
   const text = `# For HAProxy 2.6 or later, on each machine that runs an application. Print it again when machines come or go.
 global

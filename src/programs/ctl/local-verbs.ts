@@ -33,6 +33,7 @@ export const LOCAL_VERBS: readonly LocalVerb[] = [
         .implies({ sentinel: true })
         .conflicts('haproxy'),
       new Option('--haproxy', 'print a whole configuration for HAProxy').conflicts('sentinel'),
+      ['--zone <zone>', 'prefer the proxies of this zone, in which the application runs'],
     ],
     async run({ login, say, show, timeoutMs }, _args, options) {
       const { awaitUrl } = await import('./url');

@@ -2,16 +2,16 @@
  * `slotcache url`: the URL for applications, on a machine of `slotcache node`.
  */
 import { createHash } from 'node:crypto';
-import { realTimers, sleep, within } from '../../base';
-import { addressText } from '../../net';
+import { realTimers, shownWord, sleep, within } from '../../base';
+import { addressOf, addressText } from '../../net';
 import { Caller } from '../../operations/control/caller';
 import { ConfigClient } from '../../operations/control/client';
 import { isRefusal } from '../../operations/control/refusal';
 import { checkLockOut } from '../../operations/lock-out';
 import { logIn } from '../../operations/login';
-import { readFacts } from '../../operations/machines/facts';
+import { readFacts, type Facts } from '../../operations/machines/facts';
 import { User } from '../../parts/acl';
-import { directGroupOf, directNameOf, directPortsOf, memberProblem } from '../../parts/views';
+import { directGroupOf, directNameOf, directPortsOf, memberProblem, zoneNameOf } from '../../parts/views';
 import type { ClusterView } from '../../slots';
 import { forHaproxy, forSentinel, fullNameOf } from './entrances';
 import { EXIT, Failure } from './failure';
@@ -28,7 +28,9 @@ const NO_DIRECT_PORT =
   '--cluster-clients, or if the proxy has middleware, users or TLS settings of its own. Leave out --direct';
 
 /** The options of the verb. With `only`, all other passwords of the applications end. */
-export type Wishes = Readonly<Partial<Record<'only' | 'force' | 'tls' | 'sentinel' | 'direct' | 'haproxy', boolean>>>;
+export type Wishes = Readonly<
+  Partial<Record<'only' | 'force' | 'tls' | 'sentinel' | 'direct' | 'haproxy', boolean> & { zone: string }>
+>;
 type Shown = { readonly value: object; readonly text: string };
 
 /** Waits until the cluster has formed, and the proxy of this machine serves. */
@@ -66,9 +68,10 @@ export async function awaitUrl(
 
 async function readUrl(
   login: NonNullable<ReturnType<typeof findMachineLogin>>,
-  { direct = false, force, haproxy = false, only: isOnly = false, sentinel = false, tls: wantsTls = false }: Wishes,
+  wishes: Wishes,
   say: (line: string) => void,
 ): Promise<Shown | null> {
+  const { force, haproxy = false, only: isOnly = false, sentinel = false, tls: wantsTls = false, zone } = wishes;
   const control = new ConfigClient((words, retry) => Caller.send(callerOptions(login, CALL_MS_MAX), words, retry));
   if (wantsTls && !login.application.tlsPort)
     throw new Failure(EXIT.refused, 'the proxy of this machine has no tls-port');
@@ -93,24 +96,53 @@ async function readUrl(
     (await control.read('PROXY LIST')).some((row) => row.id.split('/')[0] === own && row['lease-left-ms'] > 0);
   if (user === null || !isServing) return null;
   const url = urlOf(login, user, wantsTls);
-  if (!haproxy && !sentinel) return { value: { url }, text: url };
+  if (!haproxy && !sentinel && zone === undefined) return { value: { url }, text: url };
+  return entranceOf(new URL(url), login, control, wishes, say);
+}
 
+async function entranceOf(
+  parts: URL,
+  login: MachineLogin,
+  control: ConfigClient,
+  { direct = false, haproxy = false, sentinel = false, zone }: Wishes,
+  say: (line: string) => void,
+): Promise<Shown> {
   // A machine that is down now is named too, because the result is kept in files.
-  const { draining, hosts } = await readFacts(control);
-  const parts = new URL(url);
-  const names = hosts.filter((host) => !draining.includes(host)).sort();
-  if (haproxy) return forHaproxy(parts, await Promise.all(names.map((host) => fullNameOf(host))));
+  const facts = await readFacts(control);
+  const names = facts.hosts.filter((host) => !facts.draining.includes(host)).sort();
+  const near = zone === undefined ? [] : hostsIn(zone, names, facts);
   const isTls = parts.protocol === 'rediss:';
+  const portOf = async (role: string): Promise<number> =>
+    Number(await proxySettingOf(login, `${role}${isTls ? '-tls' : ''}-port`)) || Number(parts.port);
+  if (haproxy) {
+    const fullNames = await Promise.all(names.map((host) => fullNameOf(host)));
+    const hosts = fullNames.filter((_, i) => near.includes(names[i]));
+    return forHaproxy(parts, fullNames, zone === undefined ? undefined : { hosts, port: await portOf('zone') });
+  }
+  if (!sentinel) {
+    const leased = (await control.read('PROXY LIST')).filter((row) => row['lease-left-ms'] > 0);
+    const serving = near.filter((each) => leased.some(({ id }) => addressOf(id.split('/')[0]).host === each));
+    const host = serving.find((each) => each === login.application.host) ?? serving.at(0);
+    if (host === undefined) say(`No proxy of zone ${zone} serves, so this is the URL of another zone.`);
+    else parts.host = addressText({ host, port: await portOf('zone') });
+    say('A URL names one proxy. With --sentinel or --haproxy, clients fall back to the others by themselves.');
+    return { value: { url: parts.href }, text: parts.href };
+  }
   if (direct) await checkDirectPorts(control, isTls, say);
-  const [masterNames, sentinelPort] = await Promise.all([
-    proxySettingOf(login, 'sentinel-master-name'),
-    proxySettingOf(login, isTls ? 'sentinel-tls-port' : 'sentinel-port'),
-  ]);
   // The usual port answers as a Sentinel too, but not every client accepts that.
-  const port = Number(sentinelPort) || Number(parts.port);
-  const sentinels = names.map((host) => ({ host, port }));
-  const [name] = masterNames.trim().split(' ');
-  return forSentinel(parts, sentinels, direct ? directNameOf(name) : name);
+  const [masterNames, port] = await Promise.all([proxySettingOf(login, 'sentinel-master-name'), portOf('sentinel')]);
+  const sentinels = [...new Set([...near, ...names])].map((host) => ({ host, port }));
+  const [usual] = masterNames.trim().split(' ');
+  const name = direct ? directNameOf(usual) : usual;
+  return forSentinel(parts, sentinels, zone === undefined ? name : zoneNameOf(name, zone));
+}
+
+function hostsIn(zone: string, hosts: readonly string[], { machines }: Facts): string[] {
+  const rows = machines.filter(({ host }) => hosts.includes(host));
+  const near = hosts.filter((host) => rows.some((row) => row.host === host && row.zone === zone));
+  if (near.length > 0) return near;
+  const zones = [...new Set(rows.map((row) => row.zone))].filter(Boolean).sort();
+  throw new Failure(EXIT.refused, `no machine is in the zone ${shownWord(zone)}; the zones are ${zones.join(', ')}`);
 }
 
 /** In a new cluster, the data nodes announce and open these ports a moment after they have begun to serve. */

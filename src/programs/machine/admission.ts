@@ -70,6 +70,7 @@ function admitNew(site: Site, cards: readonly Card[], missing: readonly NoCard[]
     if (uses.some((each) => each !== fingerprintOf(key))) return `${member.host} is changing its secret`;
     return { ...own, peers: member.peers, cluster, configs, crossCertificates, generation };
   }
+  if (peers.includes(host)) checkFounders(options);
   if (peers.includes(host) && agreeing.filter((card) => peers.includes(card.host)).length === peers.length - 1)
     return {
       ...own,
@@ -84,6 +85,12 @@ function admitNew(site: Site, cards: readonly Card[], missing: readonly NoCard[]
   return peers.includes(host)
     ? `A new cluster waits for all its peers${list}`
     : `This machine is ${host}, and finds no cluster yet. --peers must name a machine that runs. If this is one of the peers, say so with --host${list}`;
+}
+
+/** A machine that joins may name any peers, so this is checked only for a new cluster. */
+function checkFounders({ peers, replicas }: Site['options']): void {
+  if (peers.length === 2) refuse('--peers: two machines have no majority when one fails: name three, or any that run');
+  if (replicas >= peers.length) refuse(`${replicas} replicas need ${replicas + 1} machines in --peers`);
 }
 
 function admitKnown({ key, options }: Site, record: MachineRecord, cards: readonly Card[]): MachineRecord {

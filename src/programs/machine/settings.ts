@@ -38,7 +38,6 @@ export const nameFault = (name: string): string | null =>
   NAME.test(name) ? null : `${shownWord(name)} is neither a host name nor an IPv4 address; give it without a port`;
 
 function peersFault(peers: readonly string[]): string | null {
-  if (peers.length === 2) return 'two machines have no majority when one fails: name three, or one that runs';
   if (peers.length > PEERS_MAX) return 'name three or five machines; further ones join with the same line';
   if (new Set(peers.map((peer) => peer.toLowerCase())).size < peers.length) return 'a machine is named twice';
   return peers.map(nameFault).find((fault) => fault !== null) ?? null;
@@ -155,8 +154,8 @@ export function readOptions(commandLine: CommandLine): MachineOptions {
   );
   if (settings.sourceOf('backup-destination') === 'default' && stray !== undefined)
     refuse(`--${stray} needs --backup-destination`);
-  const replicas = settings.sourceOf('replicas') === 'default' && peers.length === 1 ? 0 : values.replicas;
-  if (replicas >= peers.length) refuse(`${replicas} replicas need ${replicas + 1} machines in --peers`);
+  const isDefault = settings.sourceOf('replicas') === 'default';
+  const replicas = isDefault ? Math.min(values.replicas, peers.length - 1) : values.replicas;
   return {
     ...values,
     peers: peers.map((peer) => peer.toLowerCase()).sort(),
@@ -196,6 +195,8 @@ export function portsOf(proxy: number) {
       'sentinel-tls-port': 6386 + shift,
       'replica-port': 6387 + shift,
       'replica-tls-port': 6388 + shift,
+      'zone-port': 6391 + shift,
+      'zone-tls-port': 6392 + shift,
     },
     card: 6389 + shift,
     config: 6390 + shift,

@@ -220,7 +220,7 @@ function divideMemory(
   const inMib = (bytes: number): number => MIB * Math.floor(bytes / MIB);
   const proxyBytes = inMib(Math.min(PROXY_BYTES_MAX, Math.max(PROXY_BYTES_MIN, limitBytes * PROXY_SHARE)));
   const dataBytes = inMib(limitBytes - CONTROL_BYTES - proxyBytes);
-  const nodes = isNew ? Math.ceil((options.groups * (options.replicas + 1)) / options.peers.length) : 1;
+  const nodes = isNew ? Math.ceil(options.groups * Math.min(1, (options.replicas + 1) / options.peers.length)) : 1;
   if (dataBytes < nodes * NODE_BYTES_MIN) {
     const needed = formatMemory(CONTROL_BYTES + proxyBytes + nodes * NODE_BYTES_MIN);
     refuse(

@@ -30,6 +30,7 @@ export interface DiskOptions {
 }
 
 export class SimulatedDisk implements Files {
+  private boots = 1;
   /** Capacity for the bytes of all files. A write that needs more writes as much as fits and fails with ENOSPC. */
   capacityBytes: number;
   /** Called when an operation begins to wait for `runPending`. */
@@ -81,11 +82,18 @@ export class SimulatedDisk implements Files {
   crash(random: Random, kill: 'process' | 'power'): SimulatedDisk {
     const isHarsh = this.options.isHarsh ?? false;
     const names = kill === 'process' ? this.names.clone() : this.names.survivor(random, isHarsh);
-    return new SimulatedDisk(
+    const disk = new SimulatedDisk(
       new Random(random.uint32()),
       { ...this.options, capacityBytes: this.capacityBytes },
       names,
     );
+    disk.boots = this.boots + Number(kill === 'power');
+    return disk;
+  }
+
+  /** @internal */
+  bootId(): string {
+    return `boot-${this.boots}`;
   }
 
   /**

@@ -13,7 +13,7 @@ import { anyOf } from '../../sim/real-nodes/cluster';
 import { followUpOf, ROLES, type Call, type History, type Role } from '../../sim/real-nodes/linearizable/history';
 import type { Words } from '../../sim/real-nodes/script';
 
-export type Way = 'usual name' | 'direct name' | 'cluster client';
+export type Way = 'usual name' | 'next proxy' | 'direct name' | 'cluster client';
 type Connection = Redis | Cluster;
 
 export interface Access {
@@ -25,6 +25,7 @@ export interface Access {
 }
 
 export const DATA_PORT = 7001;
+const PROXY_PORT = 6380;
 const CONNECT_MS_MAX = 3000;
 const RECONNECT_MS = 20;
 const PAUSE_MS_MAX: Record<Role, number> = { writer: 20, reader: 40, consumer: 20 };
@@ -56,8 +57,8 @@ export class RecordingClient {
   }
 
   private async run(): Promise<void> {
-    while (!this.isStopped) {
-      const connection = open(this.access, this.way);
+    for (let attempt = 0; !this.isStopped; attempt++) {
+      const connection = open(this.access, this.way, attempt);
       const isOpen = await within(connection.connect(), CONNECT_MS_MAX).then(
         () => true,
         () => false,
@@ -83,10 +84,43 @@ export class RecordingClient {
   }
 }
 
-export function open({ ca, password, sentinels }: Access, way: Way): Connection {
+/** Records the orders that it hears under the usual name. Returns what stops it. */
+export function subscribe(access: Access, history: History): () => void {
+  let connection: Connection;
+  let isStopped = false;
+  const listen = async (): Promise<void> => {
+    while (!isStopped) {
+      connection = open(access, 'usual name');
+      connection.on('message', (_, text: string) => history.heard.add(Number(text.slice('value-'.length))));
+      const ended = new Promise((resolve) => connection.once('end', resolve));
+      await connection
+        .connect()
+        .then(() => connection.subscribe(history.channel))
+        .then(() => ended)
+        .catch(() => undefined);
+      connection.disconnect();
+      await sleep(RECONNECT_MS);
+    }
+  };
+  void listen();
+  return () => {
+    isStopped = true;
+    connection.disconnect();
+  };
+}
+
+/** @param attempt the way `next proxy` takes another one for each */
+export function open({ ca, password, sentinels }: Access, way: Way, attempt = 0): Connection {
   const addresses = sentinels.map((address) => addressOf(address));
   const options = { password, connectTimeout: 1000, disconnectTimeout: 500, autoResendUnfulfilledCommands: false };
   const once = { lazyConnect: true, enableOfflineQueue: false };
+  if (way === 'next proxy') {
+    const { host } = addresses[attempt % addresses.length];
+    return new Redis({ ...options, ...once, host, port: PROXY_PORT, retryStrategy: () => null }).on(
+      'error',
+      () => undefined,
+    );
+  }
   const connection =
     way === 'cluster client'
       ? new Cluster(

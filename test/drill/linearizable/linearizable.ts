@@ -1,5 +1,5 @@
 /**
- * The drill `linearizable`: what real clients see of three machines of `slotcache node` with default settings.
+ * The drill `linearizable`: what real clients see of three or five machines of `slotcache node` with default settings.
  *
  * Each fault gets new clients and new keys. All keys are read after the last fault, and judged like those of the
  * simulation. The drill also prints the longest time without an acknowledged write, for the clients that never give up;
@@ -13,6 +13,7 @@ import { Random, sum } from '../../../src/base';
 import { addressOf } from '../../../src/net';
 import type { NodeListRow } from '../../../src/nodes/config';
 import type { Reply } from '../../../src/resp';
+import { SLOT_COUNT, slotOf } from '../../../src/slots';
 import type { Violation } from '../../sim/models/violation';
 import { Folder } from '../../harness/folder';
 import { withMachines, type Machine } from '../../harness/machines';
@@ -20,11 +21,13 @@ import { milliseconds, skipped, type Report } from '../../harness/report';
 import { insist, sleep, until } from '../../harness/until';
 import { Zones, type Zone } from '../../harness/zones';
 import { History } from '../../sim/real-nodes/linearizable/history';
-import { DATA_PORT, open, RecordingClient, send, type Access, type Way } from './clients';
+import { DATA_PORT, open, RecordingClient, send, subscribe, type Access, type Way } from './clients';
 import { Links } from './links';
 import { FAULTS, SCENARIOS, type Fault, type FaultName, type Places, type Scenario } from './scenarios';
+import { readsLeavingZone } from './zone-reads';
 
 const IMPATIENT_MS = 1000;
+const HASTY_MS = 300;
 /** This is longer than any fault. */
 const PATIENT_MS = 20_000;
 const TAGS_PER_FAULT = 2;
@@ -48,13 +51,23 @@ export async function drillLinearizable(name: string, { checksTimes, seed }: Opt
   if (reason !== null) return skipped(reason);
   const scenario = SCENARIOS[name];
   const folder = new Folder();
-  const zones = Zones.make(3);
+  const zones = Zones.make(scenario.zones?.length ?? 3);
   const links = new Links(zones.all);
   try {
     if (scenario.delayMs !== undefined) await links.delay(scenario.delayMs);
-    const play = async (machines: Machine[]): Promise<Round[]> =>
-      new Stage(scenario, machines, zones.all, links, await accessTo(machines[0]), new Random(seed)).play();
-    const report = reportOf(await withMachines(folder.path, play, scenario.flags, zones.all), checksTimes);
+    const play = async (machines: Machine[]): Promise<Report> => {
+      const stage = new Stage(scenario, machines, zones.all, links, await accessTo(machines[0]), new Random(seed));
+      const report = reportOf(await stage.play(), checksTimes);
+      if (scenario.zones === undefined) return report;
+      const { failures, figures } = await readsLeavingZone(machines[0], 'b');
+      return { ...report, figures: `${report.figures}\n  ${figures}`, failures: [...report.failures, ...failures] };
+    };
+    const places = zones.all.map(({ enter, host }, i) => ({
+      enter,
+      host,
+      flags: scenario.zones ? ['--zone', scenario.zones[i]] : [],
+    }));
+    const report = await withMachines(folder.path, play, scenario.flags, places);
     if (report.failures.length === 0) return report;
     folder.keep();
     return { ...report, figures: `${report.figures}\n  the logs are in ${folder.path}` };
@@ -83,10 +96,13 @@ class Stage {
   async play(): Promise<Round[]> {
     const rounds: Round[] = [];
     for (const name of this.scenario.faults) rounds.push(await this.round(name, rounds.length));
-    for (const { histories, violations } of rounds) {
+    for (const { histories, name, violations } of rounds) {
+      const { losesNoJob }: Fault = FAULTS[name];
       for (const history of histories) {
         const replies = await this.ask(...history.finalReads);
-        violations.push(...history.judge(replies, performance.now(), () => false));
+        violations.push(
+          ...history.judge(replies, performance.now(), () => false, losesNoJob && ((missing) => missing)),
+        );
       }
     }
     return rounds;
@@ -99,15 +115,17 @@ class Stage {
     const victim = fault.victim(places);
     const rank = (address: string): number => Number(addressOf(address).host !== victim.host);
     access.sentinels = [...access.sentinels].sort((a, b) => rank(a) - rank(b));
-    const histories = Array.from({ length: TAGS_PER_FAULT }, (_, i) => new History(`${number}.${i}`, () => ++this.ids));
+    const histories = this.tagsOf(number).map((tag) => new History(tag, () => ++this.ids));
     const clients = histories.flatMap((history, i) => [
       ...ways.flatMap((way) => [
         new RecordingClient(access, history, random, way, 'writer', PATIENT_MS),
         new RecordingClient(access, history, random, way, 'writer', IMPATIENT_MS),
         new RecordingClient(access, history, random, way, 'reader', IMPATIENT_MS),
       ]),
-      new RecordingClient(access, history, random, ways[i], 'consumer', PATIENT_MS),
+      new RecordingClient(access, history, random, 'next proxy', 'writer', HASTY_MS),
+      new RecordingClient(access, history, random, ways[i % ways.length], 'consumer', IMPATIENT_MS),
     ]);
+    const stops = histories.map((history) => subscribe(access, history));
     const writers = clients.filter(({ role }) => role === 'writer');
     const allWrite = (sinceMs: number): Promise<unknown> =>
       until(`all clients write (${name})`, () => writers.every(({ writtenMs }) => writtenMs.at(-1)! > sinceMs));
@@ -127,8 +145,18 @@ class Stage {
       };
       return { name, histories, pausesMs: new Map(ways.map((way) => [way, pauseOf(way)])), violations: [] };
     } finally {
+      for (const stop of stops) stop();
       await Promise.all(clients.map((client) => client.stop()));
     }
+  }
+
+  /** With several groups, each has one of the tags. */
+  private tagsOf(number: number): string[] {
+    const tags = Array.from({ length: 100 }, (_, i) => `${number}.${i}`);
+    if (this.scenario.zones === undefined) return tags.slice(0, TAGS_PER_FAULT);
+    return [0, 1, 2].map((third) =>
+      tags.find((tag) => Math.abs(slotOf(tag) - (third + 0.5) * (SLOT_COUNT / 3)) < SLOT_COUNT / 8)!,
+    );
   }
 
   private async arrange({ masterAt }: Fault): Promise<Places> {
@@ -145,13 +173,14 @@ class Stage {
     const rows = JSON.parse(await machines[0].cachectl('nodes', '--json')) as NodeListRow[];
     const withRole = (role: string): Machine[] =>
       machines.filter(({ host }) => rows.some((row) => row.role === role && addressOf(row.id).host === host));
+    const zoneOf = (machine: Machine): Zone => zones[machines.indexOf(machine)];
     const [named] = await this.ask(['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster']);
     return {
       all: machines,
       master: withRole('master')[0],
       replicas: withRole('replica'),
       proxy: machines.find(({ host }) => host === (named as string[])[0])!,
-      isolate: (machine) => links.isolate(zones[machines.indexOf(machine)]),
+      isolate: (machine, from) => links.isolate(zoneOf(machine), from?.map(zoneOf)),
     };
   }
 
@@ -194,6 +223,8 @@ function reportOf(rounds: readonly Round[], checksTimes: boolean): Report {
       lost: broken('lost'),
       'not linearizable': broken('linearizable'),
       late: broken('late'),
+      jobs: sum(calls, ({ kind, seen }) => Number(kind === 'pop' && seen !== null)),
+      messages: sum(some, ({ histories }) => sum(histories, ({ heard }) => heard.size)),
     };
   };
   const textOf = (some: readonly Round[]): string =>

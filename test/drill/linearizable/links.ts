@@ -22,9 +22,9 @@ export class Links {
 
   constructor(private readonly zones: readonly Zone[]) {}
 
-  /** Cuts a zone off from the others, and returns what mends that. */
-  isolate(zone: Zone): () => void {
-    const pairs = this.othersOf(zone).flatMap((other) => [[zone, other] as const, [other, zone] as const]);
+  /** Cuts a zone off from the others, or from some, and returns what mends that. */
+  isolate(zone: Zone, others = this.othersOf(zone)): () => void {
+    const pairs = others.flatMap((other) => [[zone, other] as const, [other, zone] as const]);
     this.isolated = zone;
     for (const [from, to] of pairs) from.blockTo(to);
     return () => {

@@ -11,7 +11,7 @@ export interface Places {
   /** The one whose proxy has the usual name. */
   readonly proxy: Machine;
   /** Cuts a machine off from the others, but not from the clients. Returns what mends that. */
-  readonly isolate: (machine: Machine) => () => void;
+  readonly isolate: (machine: Machine, from?: readonly Machine[]) => () => void;
 }
 
 export interface Fault {
@@ -23,6 +23,8 @@ export interface Fault {
   readonly forMs: number;
   /** The longest pause of writes that is promised. */
   readonly pauseMsMax?: number;
+  /** Whether each job must reach a consumer or stay in its queue, although consumers give up. */
+  readonly losesNoJob?: true;
 }
 
 export interface Scenario {
@@ -30,12 +32,17 @@ export interface Scenario {
   readonly flags?: readonly string[];
   /** The delay of each packet between two machines. */
   readonly delayMs?: number;
+  /** The zone of each machine. Otherwise there are three, each in its own. */
+  readonly zones?: readonly string[];
   readonly faults: readonly FaultName[];
 }
 
 const DOWN_AFTER_MS = 3000;
 /** This is long enough for a failover, and for writes at the successor. */
 const SILENT_MS = 6000;
+const FAILOVER_MS_MAX = DOWN_AFTER_MS + 2000;
+/** A data node with few keys restarts within this time. */
+const RESTART_MS = 1000;
 
 const master = (places: Places): Machine => places.master;
 const proxy = (places: Places): Machine => places.proxy;
@@ -54,7 +61,25 @@ export const FAULTS = {
   'the second of two replicas is frozen': { ...FREEZE, victim: second, pauseMsMax: 100 },
   'the last replica is killed': { ...KILL, victim: first, pauseMsMax: 1000 },
   "the last replica's machine crashes": { victim: first, begin: crash, forMs: 3000, pauseMsMax: 1000 },
-  'the last replica is frozen': { ...FREEZE, victim: first, pauseMsMax: DOWN_AFTER_MS + 1000 },
+  'the last replica is frozen': { ...FREEZE, victim: first, pauseMsMax: DOWN_AFTER_MS + 1000, losesNoJob: true },
+  "a proxy loses its link to the master's machine ten times for half a second": {
+    victim: ({ all, master: own }) => all.find((machine) => machine !== own)!,
+    async begin(_, { all, isolate, master: own }) {
+      const others = all.filter((machine) => machine !== own);
+      for (let i = 0; i < 10; i++) {
+        const mend = isolate(others[i % others.length], [own]);
+        await sleep(500);
+        mend();
+        await sleep(1500);
+      }
+    },
+    forMs: 0,
+  },
+  'zone a is lost': lostZone('a'),
+  'zone b is lost': lostZone('b'),
+  'zone c is lost': lostZone('c'),
+  "a replica's machine is lost, and the master is killed": killedBesideLoss(first, master),
+  "the master's machine is lost, and a replica is killed": killedBesideLoss(master, first),
   'the named proxy is isolated with the master': { ...ISOLATE, victim: proxy, masterAt: proxy },
   'the named proxy is isolated from the master': {
     ...ISOLATE,
@@ -130,6 +155,23 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
       'a replica is frozen, and then the master is killed',
     ],
   },
+  'short-cuts': {
+    does: 'links break for half a second, under clients that give up after 300 ms',
+    faults: ["a proxy loses its link to the master's machine ten times for half a second"],
+  },
+  restarts: {
+    does: 'a data node is killed while another machine is lost',
+    faults: [
+      "a replica's machine is lost, and the master is killed",
+      "the master's machine is lost, and a replica is killed",
+    ],
+  },
+  zones: {
+    does: 'five machines with three groups lose each of their three zones; reads stay in their zone',
+    flags: ['--groups', '3', '--memory-limit', '1gb', '--metrics-bind', '0.0.0.0'],
+    zones: ['a', 'b', 'c', 'a', 'b'],
+    faults: ['zone a is lost', 'zone b is lost', 'zone c is lost'],
+  },
   'cluster-clients': {
     does: 'faults of the master, and a move, under clients of Redis Cluster',
     flags: ['--cluster-clients', 'yes'],
@@ -146,6 +188,37 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
     faults: ["the master's machine crashes", "the master's machine is isolated", 'the master is frozen', 'a switch'],
   },
 };
+
+/** The other machines hear nothing more, as after a loss of power. Clients see their connections end. */
+function lose(machines: readonly Machine[], { all, isolate }: Places): () => void {
+  const others = all.filter((each) => !machines.includes(each));
+  const mends = [...machines.map((each) => isolate(each, others)), ...machines.map(crash)];
+  return () => mends.forEach((mend) => mend());
+}
+
+function lostZone(zone: string): Fault {
+  const inZone = ({ all }: Places): Machine[] => all.filter(({ flags }) => flags[flags.indexOf('--zone') + 1] === zone);
+  return {
+    victim: (places) => inZone(places)[0],
+    begin: (_, places) => lose(inZone(places), places),
+    forMs: 10_000,
+    pauseMsMax: FAILOVER_MS_MAX,
+  };
+}
+
+function killedBesideLoss(lost: Fault['victim'], killed: Fault['victim']): Fault {
+  return {
+    victim: lost,
+    async begin(victim, places) {
+      const mend = lose([victim], places);
+      await sleep(500);
+      signal(killed(places), 'cache-server', 'SIGKILL');
+      return mend;
+    },
+    forMs: 12_000,
+    pauseMsMax: RESTART_MS + FAILOVER_MS_MAX,
+  };
+}
 
 function signal({ host, pids }: Machine, program: string, name: NodeJS.Signals): number[] {
   const found = pids.filter((pid) => readFileSync(`/proc/${pid}/cmdline`, 'latin1').includes(program));

@@ -7,6 +7,7 @@ import { readInfo } from '../../../src/nodes/config/failover/info-reader';
 import { findingsOf } from '../../../src/nodes/config/health/findings';
 import { withMachines } from '../../../src/nodes/config/health/machine-findings';
 import { setAsideNotes } from '../../../src/nodes/config/health/member-findings';
+import { zoneFindings, zoneNotes } from '../../../src/nodes/config/health/zone-findings';
 import { FakeHost } from './fake-host';
 
 /** A master and a replica on one machine. */
@@ -57,4 +58,32 @@ test.each([
   const down = { health: 'config-down', id: 'a:6390', group: null, remedy: 'Start it.' };
   const [finding] = withMachines(...([state, status, [down]] as unknown as Parameters<typeof withMachines>));
   expect(finding.remedy).toMatch(remedy);
+});
+
+test.each([
+  ['abc', 'aab', [], []],
+  ['aabbc', 'abb', [], []],
+  ['abc', 'bb', [/^Zone b may not fail: group 1 could not.* Give group 1 a replica in another zone/], []],
+  ['aab', 'abc', [/^Zone a may not fail: it has 2 of 3 config servers.*'slotcache configs remove 2'/], []],
+  ['abb', 'ab', [], [/^zone-needed: Zone b may not fail: it has 2 of 3 config servers.* a third zone/]],
+  ['aabb', 'ab', [], [/Zone a/, /Zone b/]],
+  ['aaa', 'aa', [], []],
+])('config servers in the zones %s, and members in %s', (configs, members, problems, notes) => {
+  const host = new FakeHost();
+  host.decide({ does: 'create-group', group: 1 });
+  for (const [i, zone] of members.split('').entries()) {
+    const member = { host: `10.0.0.${i}`, port: 7001, zone, role: i === 0 ? 'master' : 'replica' } as const;
+    host.decide({ does: 'add-member', group: 1, member, engine: 'redis', runId: '' });
+  }
+  host.decide({ does: 'spread-slots', groups: [1], force: false });
+  for (const [i, zone] of configs.split('').entries())
+    host.decide({
+      does: 'add-config',
+      member: { id: i + 1, zone, address: `10.0.1.${i}:6390`, peerAddress: '', incarnation: '' },
+    });
+  const status = { ...NO_STATUS, voters: host.state.configs.map(({ id }) => id) };
+  const texts = zoneFindings(host.state, status).map(({ problem, remedy }) => `${problem} ${remedy}`);
+  expect([texts, zoneNotes(host.state, status)]).toEqual(
+    [problems, notes].map((all) => all.map((each) => expect.stringMatching(each))),
+  );
 });

@@ -147,7 +147,7 @@ test.skipIf(!hasOpenssl).each(['port', 'tls-port'] as const)(
 
 test('what is not a card is ignored', () => {
   const card = { id: 'a', health: 8, ports: { plain: 1 }, isAlone: false, askerHost: null, choice: null, names: [] };
-  expect(parseCard(JSON.stringify(card))).toEqual(card);
+  expect(parseCard(JSON.stringify(card))).toEqual({ ...card, zone: '', zoneChoices: [] });
   for (const change of [{ id: 1 }, { ports: null }, { ports: { tls: 'x' } }, { choice: {} }, { askerHost: 'a b' }])
     expect(parseCard(JSON.stringify({ ...card, ...change }))).toBeNull();
 });

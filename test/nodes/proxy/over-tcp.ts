@@ -43,7 +43,7 @@ export function viewOver(
 }
 
 export async function startProxy(masters: readonly Pick<Peer, 'port'>[] | ClusterView, given: Settings = {}) {
-  const [settings, port] = [proxySettings(), freePort()];
+  const [settings, port] = [proxySettings(), Number(given['port'] ?? freePort())];
   settings.assign({ port, bind: '127.0.0.1', ...given });
   const node = new ProxyNode(realWorld({ log: () => undefined }), settings);
   node.acceptView(masters instanceof ClusterView ? masters : viewOver(masters.map((master) => [master])));

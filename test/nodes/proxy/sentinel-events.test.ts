@@ -137,3 +137,33 @@ test('a lost master is published as down, and a proxy that joins as new', async 
     `+sdown master mymaster ${first.port},+odown master mymaster ${first.port} #quorum 1/1`,
   );
 });
+
+test('the name of a zone leads to its proxy, to another while that is away, and then back', async () => {
+  const view = viewOver([(await startPeers(2)).map(({ port }, i) => ({ port, zone: 'ab'[i] }))]);
+  const [ports, zonePorts] = [0, 1].map(() => [freePort(), freePort()]);
+  const siblings = ports.map((port) => `${HOST}:${port}`).join(' ');
+  const start = (i: number) =>
+    startProxy(view, { port: String(ports[i]), 'zone-port': String(zonePorts[i]), zone: 'ab'[i], siblings });
+  const [far, near] = await Promise.all([start(0), start(1)]);
+  const named = (zone: string) => far.say(`${QUESTION}-zone-${zone}`).then(String);
+  for (const i of [0, 1]) await expect.poll(() => named('ab'[i]), PATIENTLY).toBe(`${HOST},${zonePorts[i]}`);
+  expect(await named('unknown')).toBe(String(await far.say(QUESTION)));
+  expect(String(await far.say('SENTINEL MASTERS'))).toContain('mymaster-zone-b');
+  const { hears } = await listen(ports[0], 'mymaster-zone-b');
+  const client = new Redis({ sentinels: [{ host: HOST, port: ports[0] }], name: 'mymaster-zone-b' }).on(
+    'error',
+    () => undefined,
+  );
+  onTestFinished(() => client.disconnect());
+  const portInUse = () => client.ping().then(() => client.stream.remotePort);
+  expect(await portInUse()).toBe(zonePorts[1]);
+
+  await near.node.stop();
+  await hears(`+switch-master mymaster-zone-b ${zonePorts[1]} ${zonePorts[0]}`);
+  await expect.poll(portInUse, PATIENTLY).toBe(zonePorts[0]);
+  await client.readonly();
+  await client.get('k');
+  expect(far.node.statistics.readRoutes).toMatchObject({ local: { master: 0 }, unknown: { master: 1 } });
+  await start(1);
+  await expect.poll(portInUse, PATIENTLY).toBe(zonePorts[1]);
+});

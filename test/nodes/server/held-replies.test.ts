@@ -6,7 +6,7 @@ import { Random } from '../../../src/base';
 import { setFailpoint, type Failpoint } from '../../../src/base/failpoints';
 import type { Connection } from '../../../src/net';
 import { ScriptRunner as Runner } from '../../../src/nodes/server/scripts/runner';
-import { VirtualStage } from '../../cluster/moves/virtual-stage';
+import { SLOT, VirtualStage } from '../../cluster/moves/virtual-stage';
 import { HOST } from '../../sim/real-nodes/process';
 
 const DIRECT_PORT_OFFSET = 50;
@@ -15,11 +15,15 @@ const WAYS = {
   proxy: (stage: VirtualStage) => stage.proxies[0].port,
 };
 
-async function play(scenario: (stage: VirtualStage) => Promise<void>, bug: Failpoint | null = null): Promise<void> {
-  const groups = [{ priorities: [100, 100], files: 'everysec', hasQuorum: false }] as const;
+async function play(
+  scenario: (stage: VirtualStage) => Promise<void>,
+  bug: Failpoint | null = null,
+  priorities: readonly number[][] = [[100, 100]],
+): Promise<void> {
+  const groups = priorities.map((each) => ({ priorities: each, files: 'everysec', hasQuorum: false }) as const);
   const layout = { latencyMs: 0.2, clockSpread: 0, groups, owners: [1], settings: {}, hasMirror: false };
   const stage = new VirtualStage(new Random(1), layout, null);
-  stage.groups = [1];
+  stage.groups = groups.map((_, i) => i + 1);
   for (const { port, settings } of stage.servers) Object.assign(settings, { 'direct-port': port + DIRECT_PORT_OFFSET });
   let played: Promise<void> | undefined;
   setFailpoint(bug);
@@ -104,6 +108,115 @@ describe.each(Object.entries(WAYS))('%s', (_, portOf) => {
       expect(await stage.viaProxy(READ[0])).toEqual([['c', 'd']]);
     }));
 
+  /** The client gives up while the replica stalls. Others may send commands before that. */
+  async function giveUp(stage: VirtualStage, line: string, ...meanwhile: string[]): Promise<void> {
+    stallReplica(stage, 200);
+    const client = await open(stage, portOf(stage), line);
+    for (const each of meanwhile) await open(stage, portOf(stage), each);
+    await stage.runFor(100);
+    client.connection!.destroy();
+    await stage.runFor(300);
+  }
+
+  test('all that was taken returns with its expiry, also from pipelines, transactions and scripts', () =>
+    play(async (stage) => {
+      const expiry = stage.masterOf(1).wallClock.nowMs + 3_600_000;
+      const keys = ['list', 'zset', 'set', 'token', 'hash'].map((key) => `{t}${key}`);
+      const fill = [...FILL, 'SET {t}token secret', 'HSET {t}hash a 1 b 2', 'JSON.SET {t}json $ {"a":[1,{"b":2},3]}'];
+      await stage.viaProxy(
+        ...fill,
+        ...keys.map((key) => `PEXPIREAT ${key} ${expiry}`),
+        `HPEXPIREAT {t}hash ${expiry - 1} FIELDS 1 b`,
+      );
+      const values = ['GET {t}token', 'HMGET {t}hash a b', 'HPEXPIRETIME {t}hash FIELDS 2 a b', 'JSON.GET {t}json'];
+      const read = () => stage.viaProxy(...READ, ...values, ...keys.map((key) => `PEXPIRETIME ${key}`));
+      const before = await read();
+      for (const line of [
+        'LPOP {t}list 9',
+        'BZMPOP 0 2 {t}none {t}zset MIN COUNT 9',
+        'GETDEL {t}token',
+        'HGETDEL {t}hash FIELDS 3 b none a',
+        'JSON.ARRPOP {t}json $.a',
+        'JSON.ARRPOP {t}json .a 0',
+        'RPOP {t}list\r\nRPOP {t}list\r\nGET {t}token\r\nSPOP {t}set 3',
+        'MULTI\r\nLPOP {t}list\r\nLLEN {t}list\r\nLPOP {t}list 5\r\nGETDEL {t}token\r\nEXEC',
+        `EVAL "return {redis.call('RPOP', KEYS[1]), redis.call('ZPOPMIN', KEYS[2])}" 2 {t}list {t}zset`,
+      ]) {
+        await giveUp(stage, line);
+        expect(await read(), line).toEqual(before);
+      }
+    }));
+
+  test('a transaction or script that has also written something else stands as a whole', () =>
+    play(async (stage) => {
+      await stage.viaProxy(FILL[0]);
+      await giveUp(stage, 'MULTI\r\nLPOP {t}list\r\nINCR {t}n\r\nEXEC');
+      await giveUp(stage, `EVAL "redis.call('SET', KEYS[2], redis.call('LPOP', KEYS[1]))" 2 {t}list {t}job`);
+      expect(await stage.viaProxy(READ[0], 'GET {t}n', 'GET {t}job')).toEqual([['c', 'd'], '1', 'b']);
+    }));
+
+  test.each([
+    ['GETDEL {t}token', 'DEL {t}token', 'GET {t}token', null],
+    ['GETDEL {t}token', 'SET {t}token new', 'GET {t}token', 'new'],
+    ['HGETDEL {t}hash FIELDS 2 a b', 'HDEL {t}hash a', 'HKEYS {t}hash', ['b']],
+    ['LPOP {t}list', 'FLUSHALL', READ[0], []],
+    ['LPOP {t}list', 'DEL {t}other', READ[0], ['a', 'b', 'c', 'd']],
+  ])('%s does not undo a later %s', (take, later, read, expected) =>
+    play(async (stage) => {
+      await stage.viaProxy(FILL[0], 'SET {t}token old', 'HSET {t}hash a 1 b 2');
+      await giveUp(stage, take, later);
+      expect(await stage.viaProxy(read)).toEqual([expected]);
+    }),
+  );
+
+  test('a pop returns to a full memory', () =>
+    play(async (stage) => {
+      await stage.viaProxy(FILL[0]);
+      const { machine, node } = stage.masterOf(1);
+      machine.run(() => node.settings.set('maxmemory', ['1'], 'client'));
+      expect((await stage.viaProxy('SET k v'))[0]).toMatch(/^OOM/);
+      for (const pop of ['LPOP {t}list', 'BLPOP {t}list 0']) await giveUp(stage, pop);
+      expect(await stage.viaProxy(READ[0])).toEqual([['a', 'b', 'c', 'd']]);
+    }));
+
+  test.each(['LPOP {t}list', 'BLPOP {t}list 0'])(
+    '%s is undone if its reply becomes the error of `write-quorum 1`',
+    (pop) =>
+      play(async (stage) => {
+        await stage.viaProxy(FILL[0]);
+        expect(await stage.tell(stage.masterOf(1), 'CONFIG SET write-quorum 1')).toEqual(['OK']);
+        await stage.runFor(1000);
+        stallReplica(stage, 4000);
+        const client = await open(stage, portOf(stage), pop);
+        await stage.runFor(5000);
+        expect([client.text[0], await stage.viaProxy(READ[0])]).toEqual(['-', [['a', 'b', 'c', 'd']]]);
+      }),
+  );
+
+  test.each(['GROUP SWITCH 1', `SLOTS MOVE ${SLOT} 2`, 'reset'])(
+    'a pop that is given up returns once, despite a %s',
+    (what) =>
+      play(
+        async (stage) => {
+          await stage.viaProxy(FILL[0]);
+          stallReplica(stage, 400);
+          const client = await open(stage, portOf(stage), 'LPOP {t}list');
+          if (what !== 'reset') stage.request(what.split(' '));
+          await stage.runFor(150);
+          client.connection!.destroy();
+          await stage.runFor(50);
+          const { host, machine } = stage.proxies[0];
+          const links = host.connections.filter(({ peer }) => peer.host === stage.masterOf(1).host);
+          if (what === 'reset') machine.run(() => links.forEach((link) => link.reset()));
+          await stage.runFor(6000);
+          expect([client.text, await stage.viaProxy(READ[0])]).toEqual(['', [['a', 'b', 'c', 'd']]]);
+          if (what.includes('MOVE')) expect(stage.ownerOf('{t}')).toBe(2);
+        },
+        null,
+        [[100, 100], [100]],
+      ),
+  );
+
   test('workers that give up during a stall of five seconds lose no job', () =>
     play(async (stage) => expect(await jobsAfterStall(stage, portOf(stage))).toBe(20)));
 
@@ -181,15 +294,43 @@ test('the other replies of a pipeline stay, and its pops return in their order a
     expect(await stage.viaProxy('SELECT 1', READ[0])).toEqual(['OK', ['a', 'b', 'c', 'd']]);
   }));
 
-test('a pop whose reply becomes the error of `write-quorum 1` is undone', () =>
+test("a replica's subscribers hear a message only when its write is safe", () =>
+  play(
+    async (stage) => {
+      const [master, [near, far]] = [stage.masterOf(1), stage.membersOf(1, 'replica')];
+      await stage.tell(near, 'CONFIG SET replica-priority 0');
+      await stage.runFor(2000);
+      const subscriber = await open(stage, near.port, 'SUBSCRIBE {t}news');
+      far.pause(500);
+      await open(stage, master.port, 'MULTI\r\nSET {t}order paid\r\nPUBLISH {t}news word\r\nEXEC');
+      await stage.runFor(400);
+      expect(subscriber.text).not.toContain('word');
+      await stage.runFor(300);
+      expect(subscriber.text).toContain('word');
+    },
+    null,
+    [[100, 100, 100]],
+  ));
+
+test('a client that sends until it gives up has its writes called back, and a publisher beside it gets its reply', () =>
   play(async (stage) => {
-    await stage.viaProxy(FILL[0]);
-    expect(await stage.tell(stage.masterOf(1), 'CONFIG SET write-quorum 1')).toEqual(['OK']);
-    await stage.runFor(1000);
-    stallReplica(stage, 4000);
-    const client = await open(stage, WAYS['direct port'](stage), 'LPOP {t}list');
-    await stage.runFor(5000);
-    expect([client.text[0], await stage.viaProxy(READ[0])]).toEqual(['-', [['a', 'b', 'c', 'd']]]);
+    const [proxy] = stage.proxies;
+    await stage.viaProxy('SET k first');
+    const subscriber = await open(stage, stage.proxies[1].port, 'SUBSCRIBE news');
+    const [publisher, client] = [await open(stage, proxy.port, 'PING'), await open(stage, proxy.port, 'PING')];
+    proxy.cutFrom([stage.masterOf(1)]);
+    publisher.connection!.write(Buffer.from('PUBLISH news word\r\n'));
+    for (let i = 0; i < 25; i++) {
+      await stage.runFor(10);
+      client.connection!.write(Buffer.from('SET k old\r\n'));
+    }
+    client.connection!.finish();
+    await stage.tell(stage.proxies[1], 'SET k new');
+    await stage.runFor(100);
+    stage.network.healAll();
+    await stage.runFor(2000);
+    expect([publisher.text, await stage.viaProxy('GET k')]).toEqual(['+PONG\r\n:1\r\n', ['new']]);
+    expect(subscriber.text.match(/word/g)).toHaveLength(1);
   }));
 
 test.each([30, 100, 300])(

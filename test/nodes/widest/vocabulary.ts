@@ -186,7 +186,10 @@ const HINTS: readonly (readonly [RegExp, Hints])[] = [
   [/^LATENCY GRAPH$/, { refusal: /No samples/ }],
   [
     /^SLOTCACHE/,
-    { values: { id: '1000000000', group: '1', milliseconds: '1' }, refusal: /config servers|Only a proxy/ },
+    {
+      values: { end: '1', first: '0', id: '1000000000', group: '1', milliseconds: '1' },
+      refusal: /config servers|Only a proxy/,
+    },
   ],
   [/^SLOTCACHE HISTORY$/, { refusal: /does not have this file/ }],
   [/^SLOTCACHE KILL$/, { usage: '(ID client-id | NAME name)...', refusal: /No such client/ }],

@@ -78,6 +78,22 @@ function cardOf(site: Site, host: string, more: Partial<Card> = {}): Card {
   return { ...card, uses: fingerprints, accepts: fingerprints, ...more };
 }
 
+test.each([
+  [`--peers ${PEERS[0]},${PEERS[1]}`, 'two machines have no majority'],
+  ['--replicas 3', '3 replicas need 4 machines'],
+  [`--peers ${PEERS[0]} --replicas 2`, '2 replicas need 3 machines'],
+])('%s is refused only for a new cluster', async (flags, cause) => {
+  const site = await siteOf(flags);
+  expect(() => admit(site, [], [])).toThrow(cause);
+  expect(admit(site, [cardOf(site, PEERS[1], { cluster: 'one' })], [])).toMatchObject({ cluster: 'one', peers: PEERS });
+});
+
+test('a machine joins by two peers', async () => {
+  const site = await siteOf(`--peers ${PEERS[1]},${PEERS[2]}`);
+  expect(admit(site, [], [])).toContain('finds no cluster yet');
+  expect(admit(site, [cardOf(site, PEERS[2], { cluster: 'one' })], [])).toMatchObject({ cluster: 'one', peers: PEERS });
+});
+
 test('a machine does not start while most others are older than 0.6.0', async () => {
   const site = await siteOf('');
   const admitBeside = (...others: Partial<Card>[]) => {
@@ -160,7 +176,6 @@ test('the order and the case of the peers do not matter, and a setting of a daem
 });
 
 test.each([
-  ['--peers a,b', 'two machines have no majority'],
   ['--peers a,b,A', 'named twice'],
   ['--peers a:6390,b,c', 'without a port'],
   ['--peers a --peers b', 'given twice'],
@@ -168,7 +183,6 @@ test.each([
   ['--proxy tls-port 6381 --proxy tls-cert-file cert.pem', 'absolute path'],
   ['--proxy tls-port 6381', 'tls-cert-file'],
   ['--proxy port 0', 'needs --proxy tls-port'],
-  ['--replicas 3', '3 replicas need 4 machines'],
   ['--memory-limit 500mb', 'need 640mb of memory'],
   ['--groups 20', 'of memory, but have 4gb'],
   ['--maxmemory 1gb', 'write --server maxmemory'],

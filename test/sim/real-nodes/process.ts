@@ -2,7 +2,7 @@
  * Process: a real node on a simulated machine, with the disk that outlives its runs. It does what the daemon does in
  * production: it starts the node, passes on SIGTERM, and ends when the node says so.
  */
-import { Bytes, ProcessGauge, Random, type Timers, type World } from '../../../src/base';
+import { Bytes, ProcessGauge, Random, readWhole, replaceFile, type Timers, type World } from '../../../src/base';
 import { SimulatedDisk } from '../../../src/testing/disk';
 import { Violation } from '../models/violation';
 import { type SimulatedMachine } from '../models/simulated-machine';
@@ -13,6 +13,7 @@ import { compressEverything } from '../../storage/compression/everything';
 import type { Cluster } from './cluster';
 
 export const HOST = '127.0.0.1';
+export const STANDING_NOTE = 'appendonlydir/slotcache-running';
 /** Real timers always let time pass. Otherwise a node that waits for a remainder of rounding would wait without end. */
 const TIMER_MS_MIN = 0.001;
 
@@ -125,7 +126,12 @@ export class Process<Node extends RealNode = RealNode> {
     this.isReady = false;
     this.ended.push({ node: this.node, ending, atMs: time.nowMs });
     this.host.kill(kind);
+    const note =
+      kind === 'power' && this.disk.size(STANDING_NOTE) !== null ? readWhole(this.disk, STANDING_NOTE) : null;
     this.disk = this.disk.crash(random, kind);
+    // Nobody syncs this note, but a real kernel writes it within seconds.
+    if (note !== null && this.disk.capacityBytes === Infinity)
+      replaceFile(this.disk, STANDING_NOTE, [note], { syncs: false });
     if (ending === 'disk') this.loseDisk();
   }
 

@@ -5,10 +5,12 @@
  * durations in `ms`. Unknown values are '' or null.
  */
 import type { Group } from '../../../slots';
+import { lossNotes } from '../failover/outage';
 import { findingsOf, problemsAndNotes, verdictOf } from '../health/findings';
 import { machineNotes } from '../health/machine-findings';
 import { setAsideNotes } from '../health/member-findings';
 import { overrideNotes } from '../health/wanted-findings';
+import { zoneNotes } from '../health/zone-findings';
 import { movesOf, weightOf } from '../moves/records';
 import type { FailoverReport, RunningFailover } from '../state/records';
 import type { ReplyValue, ClusterStatus } from './cluster-status';
@@ -124,6 +126,8 @@ export function describeStatus(state: ConfigState, status: ClusterStatus): Statu
   const notes = [
     ...new Set([
       ...refusals,
+      ...lossNotes(state.reports, status.reports?.clocks?.datingMs ?? Infinity),
+      ...zoneNotes(state, status),
       ...machineNotes(state, status),
       ...overrideNotes(state, status),
       ...setAsideNotes(state, status),

@@ -24,6 +24,7 @@ import { AwakeClock, everyUnlessCalm, isFailpointOn } from '../../../base';
 import {
   FailoverMachine,
   fenceOf,
+  isOnlyCopyLost,
   successionOf,
   verdictOn,
   whyNotNow,
@@ -43,7 +44,7 @@ import { candidatesOf } from './failover-candidates';
 import { FailoverRequests } from './failover-requests';
 import type { GroupWatch } from './group-watch';
 import type { Monitor } from './monitor';
-import { outageOf } from './outage';
+import { lacksSinceMs, outageOf } from './outage';
 import { pauseMaster } from './pause-master';
 
 /** Checks of all masters per `down-after-ms`. */
@@ -517,6 +518,7 @@ export class FailoverDriver implements ControlPart {
           bytesLostAtMost,
           ...(isAttested && { isAttested }),
           ...takeoverOf(running),
+          ...this.lossOf(running, newMaster),
         };
         this.proposeEnd(running, { does: 'end-failover', group, epoch, newMaster, runId, stream, parting, report });
         return;
@@ -528,10 +530,27 @@ export class FailoverDriver implements ControlPart {
         this.proposeEnd(running, {
           ...command,
           parting,
-          report: { ...loss, ...takeoverOf(running), isRestored: true },
+          report: {
+            ...loss,
+            ...takeoverOf(running),
+            ...this.lossOf(running, running.change.formerMaster),
+            isRestored: true,
+          },
         });
       }
     }
+  }
+
+  /** What the report says if the former master had the only copy of some writes, and they may be gone. */
+  private lossOf({ change, machine: { copies } }: Running, successor: string): { lostSinceMs?: number } {
+    const { state } = this.host;
+    const evidence = this.watch.evidenceOf(state.view.group(change.group)!);
+    const copy = copies?.all.find(({ memberId }) => memberId === successor);
+    if (copies === null || copy === undefined) return {};
+    const isAlone = evidence.confirmers?.runIds.length === 0 || isOnlyCopyLost(evidence, copies);
+    const isWhole =
+      change.kind === 'planned' || (copies.master?.isInSync === true && copies.reaches(copy, copies.master));
+    return isAlone && !isWhole ? { lostSinceMs: lacksSinceMs(state, copy) } : {};
   }
 
   private proposeEnd(running: Running, command: Parameters<ControlHost['propose']>[0]): void {

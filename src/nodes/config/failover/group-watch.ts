@@ -7,9 +7,11 @@
 import { isFailpointOn } from '../../../base';
 import {
   gapOf,
+  holdsData,
   isOutOfSync,
   NEW_TRACK,
   nextTrack,
+  OFFSET_OF_NOTHING,
   promisedOffset,
   wasUnlinkedLong,
   type GroupEvidence,
@@ -121,6 +123,7 @@ export class GroupWatch implements ControlPart {
         hasNeverLinked && track.goal!.askedMs > track.apartSinceMs ? track.goal : gap?.isAway ? gap.goal! : null,
       isGone: !isReachable && 2 * refusals > host.voters.length,
       isVolatile: this.settingsOf(id).isVolatile,
+      isBlank: id === group.master!.id && !isAccepted && this.isBlank(group),
       isConfirmer: this.mayHaveConfirmed(group, id),
       silentMs: monitor.silentMs(id),
       isAccepted,
@@ -134,6 +137,20 @@ export class GroupWatch implements ControlPart {
       answersWithoutMaster: monitor.answersWithout(id, group.master!.id),
       fencedEpoch: monitor.info(id)?.fencedEpoch ?? -1,
     };
+  }
+
+  /** Whether the new process of a master lacks the files of the accepted one. Without a log, it may never have saved any. */
+  private isBlank(group: Group): boolean {
+    const { host, monitor } = this;
+    const { id, node } = group.master!;
+    const { isVolatile, runId } = host.state.members.get(id)!;
+    const info = monitor.info(id);
+    if (isVolatile || ['', lostRunIdOf(id)].includes(runId) || host.state.view.slotsOf(group.id).length === 0)
+      return false;
+    if (info?.hasAutoQuorum !== true || !info.keepsFiles || info.report.isLoading || holdsData(info.report))
+      return false;
+    const hadData = (monitor.lastSeenAsMaster(id, runId, [])?.offset ?? 0) > OFFSET_OF_NOTHING;
+    return (node ?? info.node) !== info.node || (info.hasLog === true && hadData);
   }
 
   /** A recovery loses the record of the confirmers. Until the master renews it, each replica that was found may be one. */

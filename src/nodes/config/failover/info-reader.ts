@@ -57,6 +57,7 @@ export interface NodeInfo {
   readonly replicasNeeded?: number;
   /** Whether it keeps files; null if only its setting `save` can tell. */
   readonly keepsFiles?: boolean | null;
+  readonly hasLog?: boolean;
   /** Its `write-quorum`. For `auto` the number is 0. */
   readonly writeQuorum?: number;
   readonly hasAutoQuorum?: true;
@@ -147,7 +148,7 @@ export function readInfo(text: string): NodeInfo | null {
       isLeftBehind: word('slotcache_left_behind') === '1',
       cleanRunIds: word('slotcache_clean_runs').split(' ').filter(Boolean),
     }),
-    ...(word('aof_enabled') === '1' && word('slotcache_duty') === '' && { hasUnpositionedLog: true }),
+    ...filesOf(word),
   };
   // A cache-server counts only its data against maxmemory, and not the heap of V8.
   const usedField = word('slotcache_duty') === '' ? 'used_memory' : 'used_memory_dataset';
@@ -204,6 +205,13 @@ function linkOf(word: (name: string) => string): Pick<MemberReport, 'isLinkUp' |
   };
 }
 
+function filesOf(word: (name: string) => string): Pick<MemberReport, 'hasUnpositionedLog' | 'keptRunId'> {
+  return {
+    ...(word('slotcache_kept_run') !== '' && { keptRunId: word('slotcache_kept_run') }),
+    ...(word('aof_enabled') === '1' && word('slotcache_duty') === '' && { hasUnpositionedLog: true }),
+  };
+}
+
 function workOf(number: (name: string) => number): NonNullable<NodeInfo['work']> {
   const keys = number('current_save_keys_total');
   return {
@@ -256,6 +264,7 @@ function settingsOf(word: (name: string) => string, announcement = ''): Partial<
   const savedBytes = wholeNumber(word('slotcache_compression_saved_bytes'), 0);
   return {
     ...(ANNOUNCEMENT.test(announcement) && { announcement }),
+    hasLog: word('aof_enabled') === '1',
     policy: word('maxmemory_policy'),
     ...(word('slotcache_room') !== '' && { room: word('slotcache_room') }),
     ...(setting !== '' && {

@@ -6,7 +6,7 @@
  * holds: a node of which there is no fresh observation has a finding, so silence never counts as health.
  */
 import { groupBy, isFailpointOn } from '../../../base';
-import { diagnoseAny, isLoopback, TOO_MANY_CLIENTS } from '../../../net';
+import { diagnoseAny, TOO_MANY_CLIENTS } from '../../../net';
 import { durationText } from '../../../parts/documents';
 import { CLOCK_REMEDY, type FindingKind } from '../../../parts/views';
 import { SLOT_COUNT, type Group } from '../../../slots';
@@ -15,11 +15,12 @@ import type { Finding, Verdict } from '../api/reply-types';
 import { RESTORE_REMEDY } from '../state/restores';
 import type { ConfigState } from '../state/state';
 import { ALL_GROUPS } from '../state/state-parts';
-import { about, certificateFinding, CLUSTER, type Subject } from './finding';
+import { about, certificateFinding, CLUSTER, isTrial, type Subject } from './finding';
 import { withMachines } from './machine-findings';
 import { couldTakeOver, memberFindings } from './member-findings';
 import { SILENT_MS_MAX } from './reports';
 import { wantedFindings } from './wanted-findings';
+import { zoneFindings } from './zone-findings';
 
 const DATA_NODE_LOGIN = { password: 'server-password', tls: 'tls-servers' };
 const OUTAGE_REMEDIES: Readonly<Record<string, string>> = {
@@ -36,6 +37,7 @@ export function findingsOf(state: ConfigState, status: ClusterStatus): Finding[]
     ...configFindings(state, status),
     ...clockFindings(state, status),
     ...wantedFindings(state, status),
+    ...zoneFindings(state, status),
   ];
   const rankOf = ({ command, severity }: Finding): number =>
     severity === 'warning' ? 2 : Number(command === undefined);
@@ -93,12 +95,6 @@ function* groupFindings(state: ConfigState, status: ClusterStatus, group: Group)
     yield warning('failover-paused', 'Its automatic failover is paused.', `Run 'slotcache failover resume ${id}'.`);
   if (replicas.length > 0 && replicas.every(({ host }) => host === master.host) && !isTrial(state))
     yield warning('one-machine', `All members are on ${master.host}.`, 'Add a replica on another machine.');
-}
-
-/** A cluster that has only one loopback address is not meant to survive its machine. */
-function isTrial({ view }: ConfigState): boolean {
-  const hosts = new Set(view.groups.flatMap(({ members }) => members.map(({ host }) => host)));
-  return hosts.size === 1 && [...hosts].every((host) => host === 'localhost' || isLoopback(host));
 }
 
 function* clusterFindings(state: ConfigState, status: ClusterStatus): Iterable<Finding> {

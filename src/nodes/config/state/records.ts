@@ -207,6 +207,12 @@ export interface FailoverReport extends RunningFailover {
   readonly isAttested?: true;
   /** Present if the change was abandoned for a new process of the former master. Older versions ignore it. */
   readonly isRestored?: true;
+  /**
+   * Present if a master was alone, and the group may have gone on without some of its writes. It is the Unix time in ms of the
+   * earliest such write, or 0 if that is unknown. Older versions do not keep it.
+   * @internal
+   */
+  readonly lostSinceMs?: number;
   /** All members but the former master. Older versions neither write nor keep it. */
   readonly candidates?: readonly CandidateRecord[];
   readonly outcome: 'promoted' | 'abandoned';
@@ -222,6 +228,7 @@ export const FAILOVER_REPORT = objectOf<FailoverReport>({
   bytesLostAtMost: v.number(),
   isAttested: TRUE_OR_MISSING,
   isRestored: TRUE_OR_MISSING,
+  lostSinceMs: v.exactOptional(v.number()),
   candidates: v.exactOptional(
     v.array(
       objectOf<CandidateRecord>({ member: v.string(), offset: v.number(), priority: v.number(), verdict: v.string() }),
@@ -322,7 +329,10 @@ export type ConfigCommand =
       /** The replication id of the stream that the new master began; '' if unknown. */
       readonly stream: string;
       readonly parting: ForkPoint | null;
-      readonly report: Pick<FailoverReport, 'phases' | 'offsets' | 'bytesLostAtMost' | 'isAttested' | 'candidates'> & {
+      readonly report: Pick<
+        FailoverReport,
+        'phases' | 'offsets' | 'bytesLostAtMost' | 'isAttested' | 'candidates' | 'lostSinceMs'
+      > & {
         /** Missing in entries of version 0.1. */
         readonly bytesLostAtLeast?: number;
       } & Takeover;
@@ -336,7 +346,8 @@ export type ConfigCommand =
       readonly runId: string;
       /** Where a restarted master goes on. It is ignored below level 2. */
       readonly parting?: ForkPoint;
-      readonly report?: Pick<FailoverReport, 'bytesLostAtLeast' | 'bytesLostAtMost' | 'isRestored'> & Takeover;
+      readonly report?: Pick<FailoverReport, 'bytesLostAtLeast' | 'bytesLostAtMost' | 'isRestored' | 'lostSinceMs'> &
+        Takeover;
     }
   /** Pauses or resumes automatic failover of one group, or of all (−1). */
   | { readonly does: 'pause-failover'; readonly group: number }

@@ -7,7 +7,7 @@
  * accepted just after a stall are in doubt too, because they may have waited in the backlog of the port.
  *
  * A proxy is *isolated* if it has no lease, the masters do not take its writes (reports/readiness.ts), and a sibling may
- * do better. It closes its clients, so that they look for that sibling, and names no master (discovery/sentinel.ts).
+ * do better. With a lease, it is isolated if it reaches no master while others do. It closes its clients, so that they look for that sibling, and names no master (discovery/sentinel.ts).
  * If the config servers are down, the masters of whole groups take writes without them. While any does, nobody is closed.
  */
 import { isFailpointOn, MIB } from '../../../base';
@@ -90,20 +90,24 @@ export class Absence {
 
   /** Must be called every CHECK_EVERY_MS. */
   check(): void {
-    const { knownVersion, mayServe, sentinel, sessions, siblings } = this.node;
+    const { knownVersion, mayServe, selfCheck, sentinel, sessions, siblings } = this.node;
     const wasIsolated = this.isIsolated;
-    const isUnready = !mayServe && knownVersion >= 0 && siblings.others.length > 0 && !sentinel.isReady();
+    const isCutOff = mayServe && selfCheck.isCutOff;
+    const isUnready = (!mayServe || isCutOff) && knownVersion >= 0 && siblings.others.length > 0 && !sentinel.isReady();
     this.unreadyChecks = isUnready && !sentinel.readiness.areConfigServersDown ? this.unreadyChecks + 1 : 0;
     if (isUnready) siblings.watch();
     this.isIsolated =
-      this.unreadyChecks >= UNREADY_CHECKS_MIN &&
+      this.unreadyChecks >= (isCutOff ? 1 : UNREADY_CHECKS_MIN) &&
       siblings.others.some(({ health }) => health === GONE || health >= HEALTHY);
     if (!this.isIsolated || isFailpointOn('stalled-proxy-reads-on')) return;
     // Later connections stay until they want data, so that operators and siblings can still ask this proxy.
     const leaving = [...sessions.values()].filter(
       (each) => each.role !== 'sentinel' && (!wasIsolated || usesData(each)),
     );
-    this.close(leaving, wasIsolated ? null : 'The proxy is cut off from the config servers and from masters');
+    this.close(
+      leaving,
+      wasIsolated ? null : `The proxy is cut off from ${isCutOff ? 'all' : 'the config servers and from'} masters`,
+    );
     if (wasIsolated) return;
     // Their commands in flight would otherwise reach the masters when the network returns.
     for (const backend of this.node.backends.all) if (backend.owed > 0) backend.sever();

@@ -6,7 +6,7 @@ import type { User } from '../../../parts/acl';
 import { clientLine } from '../../../commands';
 import { Subscriptions, type TopicKind, type Tracker } from '../../../parts/sessions';
 import type { Transaction, Watch } from '../commands/transaction';
-import type { PortRole } from '../discovery/card';
+import type { ClientRole } from '../discovery/card';
 import type { ProxyNode } from '../proxy-node';
 import { CacheReader } from '../reads/local-cache';
 import { ReplicaReader } from '../reads/replica-reader';
@@ -51,13 +51,19 @@ export abstract class ClientState extends ReplyQueue {
   private uncreditedKeys = 0;
   /** The pair of lanes that its commands take. */
   pair = SHARED_PAIR;
+  /** If it has connected to `zone-port`: whether it is in the zone of this proxy, or may be a guest from another one. */
+  zoneStatus: 'local' | 'guest' | null = null;
 
   /** @param role that of the port to which the client has connected */
   constructor(
     node: ProxyNode,
-    readonly role: PortRole | null,
+    readonly role: ClientRole | null,
   ) {
     super(node);
+  }
+
+  noteZone(status: 'local' | 'guest'): void {
+    this.zoneStatus = status;
   }
 
   get mode(): 'sentinel' | null {

@@ -83,6 +83,13 @@ export class Drain {
   }
 }
 
+/** Closes a client after its replies, unless it is within a transaction. Returns whether it did. */
+export function closeIfIdle(session: Session): boolean {
+  if (!mayClose(session)) return false;
+  close(session);
+  return true;
+}
+
 function mayClose({ isDeferred, parkedCommand, transaction, watch }: Session): boolean {
   return !isDeferred && parkedCommand === null && transaction === null && watch === null;
 }

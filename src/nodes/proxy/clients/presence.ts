@@ -6,7 +6,7 @@
  * its sending side and waits for the replies. So the writes of such a client run while all goes well, and never once
  * they are *late*: they were held for a server or by CLIENT PAUSE, they must be sent again, or the client has got no
  * reply for LATE_MS. That time is only STUCK_MS for a client that *has waited*: it has ended its input some time after its
- * commands, and not together with them. The client then gets the replies to the commands before that write, and is closed.
+ * commands and not together with them, or after a silence of the server. The client then gets the replies to the commands before that write, and is closed.
  *
  * The end of the input may lie behind bytes that the proxy has not read, because it has paused the socket or has not run.
  * Then the session is *in doubt*. Before a late write of it runs, the proxy *listens*: it reads on until the socket is quiet.
@@ -24,6 +24,8 @@ export const STUCK_MS = 50;
 export const DOUBT_MS = 3000;
 /** A client whose commands are held is read from up to this amount, so that most clients need no listening. */
 const HELD_INPUT_BYTES_MAX = 64 * KIB;
+/** While its server is stuck, a client may send this much more before it gives up. */
+const STUCK_INPUT_BYTES_MAX = MIB;
 /** Linux buffers at most 4 MiB at the sender and 6 MiB at the receiver, so the end of a closed connection is not further away. */
 const LISTENED_BYTES_MAX = 16 * MIB;
 const LISTEN_STEP_MS = 10;
@@ -44,6 +46,8 @@ export class Presence {
   /** Whether a write was dropped. */
   isGivenUp = false;
   private isListening = false;
+  /** Whether a connection with its commands has got stuck since its last reply. */
+  private isStuck = false;
   /** Whether the client itself causes the wait, because it does not read its replies. */
   private isBackedUp = false;
   /** When the client last got a reply, or began to wait for one. All times are monotonic ms. */
@@ -60,9 +64,11 @@ export class Presence {
   get readsOn(): boolean {
     const { node, session } = this;
     const { bufferedBytes } = session.parser;
-    if (this.isListening)
+    if (this.isListening || this.isStuck)
       return (
-        bufferedBytes < Math.min(LISTENED_BYTES_MAX, node.limits.queryBytesMax / 2) && !node.memory.account.isTight
+        bufferedBytes <
+          Math.min(this.isListening ? LISTENED_BYTES_MAX : STUCK_INPUT_BYTES_MAX, node.limits.queryBytesMax / 2) &&
+        !node.memory.account.isTight
       );
     return (session.wait === 'server' || session.wait === 'pause') && bufferedBytes < HELD_INPUT_BYTES_MAX;
   }
@@ -77,6 +83,14 @@ export class Presence {
   served(nowMs: number): void {
     this.review(nowMs);
     this.servedMs = nowMs;
+    this.isStuck = false;
+  }
+
+  /** The end of the input must be seen at once from now on, because only then can the writes be called back. */
+  noteStuck(): void {
+    if (this.isStuck) return;
+    this.isStuck = true;
+    this.session.regulateReading();
   }
 
   /** Must be called before commands that may have waited are dispatched. */
@@ -95,9 +109,11 @@ export class Presence {
   /** The client sends no more. Unless its connection is closed, it may still wait for its replies. */
   noteEnd(isClosed: boolean): void {
     if (this.hasInputEnded) return;
-    const heardMs = Math.max(this.session.lastActiveMs, this.resumedMs);
+    const nowMs = this.node.world.clock.monotonicMs();
     this.hasInputEnded = true;
-    this.hasWaited = this.node.world.clock.monotonicMs() - heardMs >= WAITED_MS_MIN;
+    // A client that shares its connection among many callers sends until the moment at which it gives up.
+    const isDue = nowMs - this.session.lastActiveMs >= WAITED_MS_MIN || nowMs - this.servedMs >= 2 * STUCK_MS;
+    this.hasWaited = isDue && nowMs - this.resumedMs >= WAITED_MS_MIN;
     this.node.delays.clientLeft(this.session, isClosed);
   }
 

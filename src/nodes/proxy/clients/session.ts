@@ -54,7 +54,7 @@ import {
 } from '../../../resp';
 import type { TopicKind } from '../../../parts/sessions';
 import type { Split } from '../commands/split';
-import type { PortRole } from '../discovery/card';
+import type { ClientRole } from '../discovery/card';
 import type { GatewayClient } from '../gateway/gateway-client';
 import type { Relay } from '../gateway/relay';
 import type { ProxyNode } from '../proxy-node';
@@ -136,7 +136,7 @@ export class Session extends ClientState implements ConnectionHandler {
     readonly id: number,
     node: ProxyNode,
     readonly connection: Connection,
-    role: PortRole | null = null,
+    role: ClientRole | null = null,
   ) {
     super(node, role);
     this.dispatch = role === 'sentinel' ? node.sentinelPort : node.dispatch;

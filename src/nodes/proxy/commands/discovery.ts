@@ -146,7 +146,7 @@ function describeMaster({ node, session }: LocalCall, name: string): ReplyValue 
 }
 
 function describeReplicas({ node, session }: LocalCall, name: string): ReplyValue {
-  const { master, replicas } = topologyFor(node, session, node.sentinel.direct.names.includes(name));
+  const { master, replicas } = topologyFor(node, session, node.sentinel.kindOf(name));
   return replicas.map((replica) => ({
     ...monitored(replica, `${replica.host}:${replica.port}`, 'slave', 0),
     'role-reported': 'slave',

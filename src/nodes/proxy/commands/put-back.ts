@@ -1,5 +1,8 @@
 /**
- * Puts back what a command has popped for a client that left before it could get the reply.
+ * Puts back what a command has taken for a client that left before it could get the reply.
+ *
+ * A cache-server does that itself while it holds the reply (server/replies/held-takes.ts). If the reply to a pop arrives all the
+ * same, the proxy pushes its elements again.
  */
 import { placesOf, type Place } from '../../../parts/places';
 import { IS_POP, putBackOf } from '../../../parts/sessions';
@@ -15,6 +18,7 @@ import { hasOnlyOneCommand, RETRY_AFTER_MS } from '../servers/retries';
 /** A client has given up. If it waits for a pop that does not block, that reply is put back instead of being sent. */
 export function putBackWhenAnswered(node: ProxyNode, session: Session, backend: Backend): void {
   const spec = session.lastSpec!;
+  backend.putBackFor(session);
   if (!hasOnlyOneCommand(session) || !IS_POP[spec.id]) return;
   let isDiverted = false;
   backend.divert(

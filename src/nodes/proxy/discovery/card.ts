@@ -8,14 +8,16 @@ import { FLAG, jsonOrNull, type Parsed } from '../../../base';
 import { addressOf } from '../../../net';
 import type { ProxyNode } from '../proxy-node';
 
-const PORT_KINDS = ['plain', 'tls', 'sentinel', 'sentinelTls', 'replica', 'replicaTls'] as const;
+const PORT_KINDS = ['plain', 'tls', 'sentinel', 'sentinelTls', 'replica', 'replicaTls', 'zone', 'zoneTls'] as const;
 export type PortKind = (typeof PORT_KINDS)[number];
 /** A port that the proxy does not have is absent or 0. */
 export type Ports = Readonly<Partial<Record<PortKind, number>>>;
 
 /** What the proxy is at a port besides its usual ones. */
-export const PORT_ROLES = ['sentinel', 'replica'] as const;
+export const PORT_ROLES = ['sentinel', 'replica', 'zone'] as const;
 export type PortRole = (typeof PORT_ROLES)[number];
+/** A client at the zone port is an ordinary one. */
+export type ClientRole = Exclude<PortRole, 'zone'>;
 
 /** The kind of port with this role, or of the usual one, for a client that uses TLS or does not. */
 export function portKindOf(role: PortRole | null, isTls = false): PortKind {
@@ -34,6 +36,7 @@ const WORD = v.custom<string>(isWord);
 /** What proxies, and the workers of one, must agree on. */
 export interface Opinion {
   readonly choice: Choice | null;
+  readonly zoneChoices: readonly (Choice & { readonly zone: string })[];
   /** The names under which clients have asked for the master. */
   readonly names: readonly string[];
 }
@@ -44,6 +47,9 @@ export type Choice = NonNullable<Card['choice']>;
 export type Card = Parsed<typeof CARD>;
 const CARD = v.object({
   choice: v.nullable(v.object({ term: INTEGER, id: WORD })),
+  /** A proxy of 0.6.0 has neither of these two. */
+  zone: v.optional(v.string(), ''),
+  zoneChoices: v.optional(v.array(v.object({ term: INTEGER, id: WORD, zone: WORD })), []),
   names: v.pipe(
     v.array(v.unknown()),
     v.transform((names) => names.filter(isWord)),
@@ -81,6 +87,8 @@ export function ownPorts({ addresses, settings: { values } }: ProxyNode): Ports 
     sentinelTls: values['sentinel-tls-port'],
     replica: values['replica-port'],
     replicaTls: values['replica-tls-port'],
+    zone: values['zone-port'],
+    zoneTls: values['zone-tls-port'],
   };
   if (values['announce'] !== '') {
     const { port } = addressOf(values['announce']);

@@ -43,7 +43,7 @@ export class DirectName {
       delayMs = isLost ? 0 : plannedMs;
     }
     if (!this.isOffered) return;
-    if (isSwitch && this.names.some((name) => node.sentinel.namesInUse.includes(name)))
+    if (isSwitch && node.sentinel.namesInUse.some((name) => node.sentinel.kindOf(name).isDirect))
       node.sentinel.events.noteSwitch();
     this.unpublishedViews++;
     node.world.timers.after(delayMs, () => {
@@ -96,6 +96,8 @@ export class DirectName {
     if (ports === null || !this.isReplaceable) return null;
     const port = session.connection.isTls === true ? ports.tls : ports.plain;
     const host = hostFor(session, ports.host);
-    return port === 0 ? null : { id: member!.node ?? member!.id, host, port, ports, isSelf: false, isGone: false };
+    return port === 0
+      ? null
+      : { id: member!.node ?? member!.id, host, port, ports, isSelf: false, isGone: false, zone: member!.zone };
   }
 }

@@ -19,18 +19,19 @@ import { NODE_REDIS_PATTERN, SENTINEL_CHANNELS } from '../../../parts/tenants';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import type { ProxyAddress } from '../routing/siblings';
+import type { NameKind } from './sentinel';
 import type { SiblingLink } from './sibling-link';
 import { proxyAsMaster, topologyFor, type Master, type Topology } from './topology';
 
 /** A client that subscribes within this time after a switch may have asked for the master before it. */
 const LATE_LISTENER_MS = 10_000;
-const KINDS = ['usual', 'direct'] as const;
+const USUAL = keyOf({ isDirect: false, zone: '' });
 
-type Kind = (typeof KINDS)[number];
 type Message = readonly [channel: (typeof SENTINEL_CHANNELS)[number], text: string];
 
 interface Listener {
-  readonly told: Record<Kind, Topology>;
+  /** By the kind of name. */
+  readonly told: Map<string, Topology>;
   /** The replicas and Sentinels that it knows to be down, as `name host port`. */
   readonly down: Set<string>;
   /** The message that waits, and the former masters that still serve. */
@@ -57,11 +58,10 @@ export class Events {
     if (listeners.has(session) || !SENTINEL_CHANNELS.some(isHeard)) return;
     // Lettuce asks first, and never again without a message. So after a switch the replicas count as new, as at a Sentinel.
     const isLate = node.world.clock.monotonicMs() - this.switchedMs < LATE_LISTENER_MS;
-    const [usual, direct] = [false, true].map((isDirect) => ({
-      ...topologyFor(node, session, isDirect),
-      ...(isLate && { replicas: [] }),
-    }));
-    listeners.set(session, { told: { usual, direct }, down: new Set(), withheld: null });
+    const told = this.kinds.map(
+      (kind) => [keyOf(kind), { ...topologyFor(node, session, kind), ...(isLate && { replicas: [] }) }] as const,
+    );
+    listeners.set(session, { told: new Map(told), down: new Set(), withheld: null });
     this.hasHadListener = true;
   }
 
@@ -79,34 +79,31 @@ export class Events {
   callClientsOf(link: SiblingLink): void {
     for (const [session, { told }] of this.all()) {
       const lost: Master = { master: proxyAsMaster(this.node, session, link).master, fate: () => 'lost' };
-      if (sameAddress(told.direct.master, told.usual.master)) told.direct = { ...told.direct, ...lost };
-      told.usual = { ...told.usual, ...lost };
+      const usual = told.get(USUAL)!.master;
+      for (const [key, topology] of told)
+        if (sameAddress(topology.master, usual)) told.set(key, { ...topology, ...lost });
     }
   }
 
   /** Must be called when a topology may have changed. */
   review(): void {
     const { node } = this;
-    const { direct, namesInUse } = node.sentinel;
-    const directNames = direct.names;
-    const names = {
-      usual: namesInUse.filter((name) => !directNames.includes(name)),
-      direct: namesInUse.filter((name) => directNames.includes(name)),
-    };
-    const kinds = KINDS.filter((kind) => kind === 'usual' || direct.isSettled);
+    const { sentinel } = node;
+    const names = Map.groupBy(sentinel.namesInUse, (name) => keyOf(sentinel.kindOf(name)));
+    const kinds = this.kinds.filter(({ isDirect }) => !isDirect || sentinel.direct.isSettled);
     const known = new Map<string, Topology>();
     for (const [session, listener] of this.all()) {
       const { isLocal, isTls, localAddress } = session.connection;
       const changes = kinds.map((kind): Change => {
-        const viewpoint = `${kind} ${session.role} ${isLocal} ${isTls} ${localAddress}`;
-        const now = known.get(viewpoint) ?? topologyFor(node, session, kind === 'direct');
-        known.set(viewpoint, now);
-        const before = listener.told[kind];
-        listener.told[kind] = now;
+        const key = keyOf(kind);
+        const viewpoint = `${key} ${session.role} ${isLocal} ${isTls} ${localAddress}`;
+        const now = known.getOrInsertComputed(viewpoint, () => topologyFor(node, session, kind));
+        const before = listener.told.get(key) ?? now;
+        listener.told.set(key, now);
         return {
           before,
           now,
-          messages: names[kind].flatMap((name) => messagesAbout(name, before, now, listener.down)),
+          messages: (names.get(key) ?? []).flatMap((name) => messagesAbout(name, before, now, listener.down)),
         };
       });
       const isCutOff = changes.some(({ before, now }) => now.isMasterDown && !before.isMasterDown);
@@ -114,6 +111,14 @@ export class Events {
       // rueidis listens at one Sentinel until that closes it.
       if (isCutOff) session.closeWhenAnswered();
     }
+  }
+
+  /** The usual and the direct kind of name, and those of zones that clients have asked for. */
+  private get kinds(): NameKind[] {
+    const { sentinel } = this.node;
+    const ofZones = sentinel.namesInUse.map((name) => sentinel.kindOf(name)).filter(({ zone }) => zone !== '');
+    const all = [{ isDirect: false, zone: '' }, { isDirect: true, zone: '' }, ...ofZones];
+    return [...new Map(all.map((kind) => [keyOf(kind), kind])).values()];
   }
 
   private *all(): Generator<[Session, Listener]> {
@@ -139,6 +144,10 @@ export class Events {
       session.endPush();
     }
   }
+}
+
+function keyOf({ isDirect, zone }: NameKind): string {
+  return `${isDirect} ${zone}`;
 }
 
 /** The messages in the order and the format of Sentinel. It updates `down`. */

@@ -1,34 +1,37 @@
 /**
- * Sentinel: which proxy is named to clients of Sentinel as the master. direct-name.ts has the names that skip the proxies.
+ * Sentinel: which proxy is named to clients of Sentinel as the master. direct-name.ts has the names that skip the proxies,
+ * and zone-names.ts those that prefer a zone.
  *
  * Any proxy would serve them correctly. But Redisson changes its master whenever two sentinels disagree, and Jedis only
  * when `+switch-master` is published. So the proxies agree on one, keep it while it is of use, and publish each change
- * (events.ts).
- *
- * They need no majority and no config server for that. A proxy takes over the choice with the highest term among those
- * whose proxy it can reach. If its master is gone or has long been unready, it chooses the healthy proxy with the least
- * id, with the next term. A proxy that is cut off from the servers is not healthy, so it calls no clients to itself.
+ * (election.ts and events.ts).
  */
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { Readiness } from '../reports/readiness';
 import type { ProxyAddress } from '../routing/siblings';
-import { GONE, HEALTHY, isWord, portKindOf, type Choice, type Opinion } from './card';
+import { GONE, HEALTHY, isWord, portKindOf, type Opinion } from './card';
 import { DirectName } from './direct-name';
+import { Election } from './election';
 import { Events } from './events';
 import type { SiblingLink } from './sibling-link';
+import { ZoneNames } from './zone-names';
 
 /** With so many names, a card stays below the output limit of a client that has not logged in. */
 const NAMES_MAX = 100;
 const SHARED_CHECK_MS = 200;
 
+/** What a master name stands for. `zone` is '' if it prefers none. */
+export interface NameKind {
+  readonly isDirect: boolean;
+  readonly zone: string;
+}
+
 export class Sentinel {
-  /** The proxy that is named; null for this one. */
-  master: SiblingLink | null = null;
+  readonly zones: ZoneNames;
   readonly direct: DirectName;
   readonly events: Events;
-  private choice: Choice | null = null;
-  private choiceOfWorker: Choice | null = null;
+  private readonly election: Election;
   private readonly askedNames = new Set<string>();
   readonly readiness: Readiness;
   private lastCheck = { atMs: -Infinity, isReady: false };
@@ -37,16 +40,34 @@ export class Sentinel {
   constructor(private readonly node: ProxyNode) {
     this.readiness = new Readiness(node);
     this.direct = new DirectName(node);
+    this.zones = new ZoneNames(node);
+    this.election = new Election(node, null);
     this.events = new Events(node);
   }
 
+  /** The proxy that is named; null for this one. */
+  get master(): SiblingLink | null {
+    return this.election.master;
+  }
+
+  /** The other proxies to which clients are sent. */
+  get mastersInUse(): (SiblingLink | null)[] {
+    return [this.master, ...Array.from(this.askedNames, (name) => this.zones.masterOf(this.kindOf(name).zone))];
+  }
+
+  kindOf(name: string): NameKind {
+    const { stem, zone } = this.zones.parse(name);
+    return { isDirect: this.direct.names.includes(stem), zone };
+  }
+
   get opinion(): Opinion {
-    return { choice: this.choice, names: [...this.askedNames] };
+    return { choice: this.election.choice, zoneChoices: this.zones.choices, names: [...this.askedNames] };
   }
 
   /** The names that SENTINEL MASTERS shows. */
   get listedNames(): string[] {
-    return [...this.usualNames, ...this.direct.names];
+    const stems = [...this.usualNames, ...this.direct.names];
+    return [...stems, ...this.zones.namesFor(stems)];
   }
 
   /** Those of them that always lead to a proxy. */
@@ -89,41 +110,27 @@ export class Sentinel {
     this.node.workers.ask('sentinel', this.opinion);
   }
 
-  hearWorker({ choice, names }: Opinion): void {
-    for (const name of names) this.askedNames.add(name);
-    this.choiceOfWorker = bestOf([choice, this.choiceOfWorker]);
+  hearWorker(opinion: Opinion): void {
+    for (const name of opinion.names) this.askedNames.add(name);
+    this.election.hearWorker(opinion);
+    this.zones.hearWorker(opinion);
     this.node.siblings.watch();
     this.node.siblings.review();
   }
 
   /** Must be called when the health or the card of a proxy may have changed. */
   review(): void {
-    this.reviewChoice();
-    this.events.review();
-  }
-
-  private reviewChoice(): void {
-    const { others, ownId } = this.node.siblings;
-    const cards = others.flatMap(({ card }) => card ?? []);
-    const linkOf = (id: string): SiblingLink | null => others.find(({ card }) => card?.id === id) ?? null;
-    const healthOf = (id: string): number => (id === ownId ? this.health : (linkOf(id)?.health ?? GONE));
-    for (const name of cards.flatMap(({ names }) => names)) this.noteName(name);
-
-    const mutual = cards.filter(({ isAlone }) => !isAlone);
-    const heard = [this.choiceOfWorker, ...mutual.map(({ choice }) => choice)].filter((each) => each !== null);
-    let choice = bestOf([this.choice, ...heard.filter(({ id }) => healthOf(id) !== GONE)]);
-    if (choice === null || healthOf(choice.id) <= 0) {
-      const ids = [ownId, ...mutual.map(({ id }) => id)].sort();
-      for (const { id, isAlone } of cards) if (isAlone) ids.push(id);
-      const id = ids.find((each) => healthOf(each) >= HEALTHY && (linkOf(each)?.failures ?? 0) === 0);
-      // A newcomer that has not reached the master yet must not outvote the others.
-      const firstTerm = heard.length > 0 ? 0 : 1;
-      if (id !== undefined) choice = { id, term: choice === null ? firstTerm : choice.term + 1 };
-    }
-    if (choice === null) return;
-    const master = linkOf(choice.id);
-    const hasMoved = master !== null && master !== this.master;
-    if (choice !== this.choice || hasMoved) this.choose(choice, master);
+    const { election, events, master: former, node } = this;
+    const { others } = node.siblings;
+    const isFirst = election.choice === null;
+    const before = this.mastersInUse;
+    for (const { card } of others) for (const name of card?.names ?? []) this.noteName(name);
+    if ([election.review(others), this.zones.review(others)].includes(true)) node.workers.ask('sentinel', this.opinion);
+    const now = this.mastersInUse;
+    if (!isFirst && before.some((link, i) => link !== now[i])) events.noteSwitch();
+    if (this.master !== former && this.namesInUse.length > 0 && this.isAsked)
+      node.world.log('notice', `Clients of Sentinel are sent to ${this.master?.address ?? 'this proxy'}`);
+    events.review();
   }
 
   /** A proxy that did not agree, such as one of an older version, may have had clients that nobody else would call. */
@@ -134,19 +141,23 @@ export class Sentinel {
   }
 
   /** The address of the master for this client. If that has no port of its kind, this proxy stands in. */
-  masterFor(session: Session, link = this.master): ProxyAddress {
+  masterFor(session: Session, link = this.master, isForZone = false): ProxyAddress {
     const { siblings } = this.node;
-    const kind = portKindOf(null, session.connection.isTls);
-    return (
+    const { isTls } = session.connection;
+    const address =
       siblings.balancersFor(session).at(0) ??
-      (link && siblings.addressFor(session, link, kind)) ??
-      siblings.ownAddressFor(session, siblings.ownHost)
-    );
+      (link && siblings.addressFor(session, link, portKindOf(null, isTls))) ??
+      siblings.ownAddressFor(session, siblings.ownHost);
+    return isForZone ? { ...address, port: address.ports[portKindOf('zone', isTls)] || address.port } : address;
   }
 
   /** The same under a name, which may lead to a data node. */
   masterNamed(session: Session, name: string): ProxyAddress {
-    return (this.direct.names.includes(name) ? this.direct.masterFor(session) : null) ?? this.masterFor(session);
+    const { isDirect, zone } = this.kindOf(name);
+    return (
+      (isDirect ? this.direct.masterFor(session) : null) ??
+      this.masterFor(session, this.zones.masterOf(zone), zone !== '')
+    );
   }
 
   /** Whether a client has asked this proxy or a sibling for any name. */
@@ -159,24 +170,4 @@ export class Sentinel {
     const hasBalancers = this.node.settings.values['announce-balancers'].length > 0;
     return hasBalancers ? [] : [...new Set([...this.askedNames, ...this.usualNames])];
   }
-
-  private choose(choice: Choice, master: SiblingLink | null): void {
-    const former = this.master;
-    const isFirst = this.choice === null;
-    this.choice = choice;
-    this.master = master;
-    this.node.workers.ask('sentinel', this.opinion);
-    if (master === former) return;
-    // It is no longer asked at each check, and must not be listed as a replica if it drains.
-    former?.check(true);
-    if (!isFirst) this.events.noteSwitch();
-    if (this.namesInUse.length > 0 && this.isAsked)
-      this.node.world.log('notice', `Clients of Sentinel are sent to ${master?.address ?? 'this proxy'}`);
-  }
-}
-
-/** Of equal choices it returns the first. */
-function bestOf(choices: readonly (Choice | null)[]): Choice | null {
-  const order = (a: Choice, b: Choice): number => b.term - a.term || Number(a.id > b.id) - Number(a.id < b.id);
-  return choices.filter((each) => each !== null).sort(order)[0] ?? null;
 }

@@ -7,6 +7,7 @@ import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import type { ProxyAddress } from '../routing/siblings';
 import { portKindOf } from './card';
+import type { NameKind } from './sentinel';
 import type { SiblingLink } from './sibling-link';
 
 /** A master is `stopped` if it runs no further write of its clients, and closes them itself. */
@@ -28,28 +29,35 @@ export interface Topology extends Master {
   readonly sentinels: readonly ProxyAddress[];
 }
 
-export function topologyFor(node: ProxyNode, session: Session, isDirect: boolean): Topology {
-  const { direct, master: link, namesNoMaster } = node.sentinel;
+export function topologyFor(node: ProxyNode, session: Session, { isDirect, zone }: NameKind): Topology {
+  const { direct, namesNoMaster, zones } = node.sentinel;
   const dataNode = isDirect ? direct.masterFor(session) : null;
-  const dataNodes = isDirect ? direct.replicasFor(session) : [];
+  const dataNodes = isDirect ? preferring(zone, direct.replicasFor(session)) : [];
   return {
-    ...(dataNode === null ? proxyAsMaster(node, session, link) : { master: dataNode, fate: direct.fateOfMaster() }),
+    ...(dataNode === null
+      ? proxyAsMaster(node, session, zones.masterOf(zone), zone !== '')
+      : { master: dataNode, fate: direct.fateOfMaster() }),
     isMasterDown: namesNoMaster,
     // A direct name has the replica ports too while no data node can be listed, because ioredis would wait for one.
-    replicas: dataNodes.length > 0 ? dataNodes : replicaPorts(node, session),
+    replicas: dataNodes.length > 0 ? dataNodes : replicaPorts(node, session, zone),
     areReplicasProxies: dataNodes.length === 0,
     sentinels: otherSentinels(node, session),
   };
 }
 
 /** @param link null for this proxy */
-export function proxyAsMaster({ sentinel, siblings }: ProxyNode, session: Session, link: SiblingLink | null): Master {
+export function proxyAsMaster(
+  { sentinel, siblings }: ProxyNode,
+  session: Session,
+  link: SiblingLink | null,
+  isForZone = false,
+): Master {
   const fate = (): Fate => {
     if (link === null) return sentinel.health === 0 ? 'lost' : 'serving';
     if (link.isLost || link.health === 0) return 'lost';
     return siblings.others.includes(link) ? 'serving' : 'stopped';
   };
-  return { master: sentinel.masterFor(session, link), fate };
+  return { master: sentinel.masterFor(session, link, isForZone), fate };
 }
 
 export function otherSentinels({ siblings }: ProxyNode, session: Session): ProxyAddress[] {
@@ -66,12 +74,19 @@ export function replicaCount({ backends }: ProxyNode): number {
 }
 
 /** The replica ports of the proxies, at most one for each real replica. That of the master's proxy comes last. */
-function replicaPorts(node: ProxyNode, session: Session): ProxyAddress[] {
+function replicaPorts(node: ProxyNode, session: Session, zone: string): ProxyAddress[] {
   const master = node.sentinel.masterFor(session);
   const kind = portKindOf('replica', session.connection.isTls);
-  return node.siblings
+  const all = node.siblings
     .nodesFor(session)
-    .flatMap((proxy) => (proxy.isGone || !proxy.ports[kind] ? [] : { ...proxy, port: proxy.ports[kind] }))
+    .flatMap((proxy) => (proxy.isGone || !proxy.ports[kind] ? [] : { ...proxy, port: proxy.ports[kind] }));
+  return preferring(zone, all)
     .sort((a, b) => Number(a.id === master.id) - Number(b.id === master.id))
     .slice(0, replicaCount(node));
+}
+
+/** Returns those in the zone, or all if it has none. */
+function preferring(zone: string, all: ProxyAddress[]): ProxyAddress[] {
+  const near = all.filter((each) => zone !== '' && each.zone === zone);
+  return near.length > 0 ? near : all;
 }

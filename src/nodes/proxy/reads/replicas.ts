@@ -56,12 +56,23 @@ export class Replicas {
     return !mayWrite || reader.beginWrite(decision === FORWARD ? this.node.route.slot : null);
   }
 
-  serverFor({ lane, reader, reply }: Session, slot: SlotId): Backend | null {
-    const { backends, settings, statistics, world } = this.node;
+  serverFor({ connection, lane, reader, reply, zoneStatus }: Session, slot: SlotId): Backend | null {
+    const { backends, settings, statistics } = this.node;
     const master = backends.of(slot, lane);
-    if (reader === null || !reader.mayUseReplica || master === null || master.group.members.length === 1) return master;
+    if (reader === null || !reader.mayUseReplica || master === null || master === backends.held(reply.protocol))
+      return master;
     // Without a lease the proxy may miss a move, and only the master is certain to know of it.
-    if (master === backends.held(reply.protocol) || !this.node.mayServe) return master;
+    const hasChoice = master.group.members.length > 1 && this.node.mayServe;
+    const server = (hasChoice ? this.replicaFor(reader, master, slot, reply.protocol) : null) ?? master;
+    const { role, zone } = server.member;
+    const isNear = zoneStatus === null ? connection.isLocal : zoneStatus === 'local';
+    const place = zone !== settings.values['zone'] ? 'remote' : isNear ? 'local' : 'unknown';
+    statistics.readRoutes[place][role]++;
+    return server;
+  }
+
+  private replicaFor(reader: ReplicaReader, master: Backend, slot: SlotId, protocol: 2 | 3): Backend | null {
+    const { backends, settings, world } = this.node;
     const { near, remote } = this.groups.get(master.group.id) ?? this.add(master.group);
     const writtenMs = reader.writtenByMs(slot, world.clock);
     const needsWrites = writtenMs === Infinity || (reader.readsOwnWrites ?? settings.values['read-your-writes']);
@@ -73,12 +84,9 @@ export class Replicas {
     );
 
     const replica =
-      choose(near, slot, reply.protocol, sinceMs) ??
-      (master.isAway ? choose(remote, slot, reply.protocol, sinceMs) : null);
+      choose(near, slot, protocol, sinceMs) ?? (master.isAway ? choose(remote, slot, protocol, sinceMs) : null);
     if (replica !== null) reader.beginReplicaRead(slot);
-    const { role, zone } = (replica ?? master).member;
-    statistics.readRoutes[zone === settings.values['zone'] ? 'local' : 'remote'][role]++;
-    return replica ?? master;
+    return replica;
   }
 
   /** Forgets the groups whose members or roles have changed, or all if the proxy's zone has. */

@@ -3,6 +3,7 @@
  * them. What is about clients, their commands and the process is the proxy's own. What is about the data comes from
  * the masters (server-totals.ts). The last section has the fields that only a proxy has.
  */
+import { sum } from '../../../base';
 import { commands, MODULE_FIELDS, replyName } from '../../../commands';
 import {
   accountFields,
@@ -218,7 +219,7 @@ function slotcacheFields(node: ProxyNode): Fields {
     slotcache_isolated_clients: node.lanes.tenants.size,
     slotcache_evicted_clients: statistics.evictedClients,
     slotcache_pubsub_gaps: node.broker.gaps,
-    slotcache_replica_reads: statistics.readRoutes.local.replica + statistics.readRoutes.remote.replica,
+    slotcache_replica_reads: sum(Object.values(statistics.readRoutes), ({ replica }) => replica),
     slotcache_local_cache_hits: node.localCache.counts.hits,
     slotcache_local_cache_misses: node.localCache.counts.misses,
     slotcache_interrupted_writes_resent: statistics.interruptedWrites.resent,

@@ -20,6 +20,8 @@ const ERROR_PAUSE_MS_MAX = 6500;
 const ERROR_SERIES_MS_MIN = 1500;
 /** Refused logins in so many of the last seconds come from a program, and not from a person who has mistyped. */
 const REFUSALS = { seconds: 4, ofSeconds: 10 };
+/** A cut link gives no error. A master that is this silent on two connections counts as unreachable, unless it is busy. */
+const SILENT_MS_MAX = 1000;
 const SETTINGS = { password: 'server-password', tls: 'tls-servers' };
 
 export class SelfCheck {
@@ -40,7 +42,7 @@ export class SelfCheck {
   /** Whether clients are as well off here as at another proxy. It is for a proxy that has its lease, or needs none. */
   get isServing(): boolean {
     const masters = this.connectToMasters();
-    const failed = masters.filter(isBroken);
+    const failed = masters.filter(this.isBroken);
     if (failed.length === 0) {
       this.hasServed ||= masters.every(({ state }) => state === 'open');
       return this.hasServed || !this.node.isFollower;
@@ -52,6 +54,11 @@ export class SelfCheck {
     return this.hasServed && isOutdone !== true;
   }
 
+  /** Whether it reaches no master, although the leader knows a proxy that does better. */
+  get isCutOff(): boolean {
+    return this.isOutdone === true && this.connectToMasters().every(this.isBroken);
+  }
+
   /** Without this, a new proxy would not be ready before its next tick. */
   viewChanged(): void {
     if (!this.hasServed && this.node.isFollower) this.connectToMasters();
@@ -60,18 +67,26 @@ export class SelfCheck {
   /** Must be called once a second. */
   tick(): void {
     if (!this.node.isFollower) return;
-    const failed = this.connectToMasters().filter(isBroken);
+    const failed = this.connectToMasters().filter(this.isBroken);
     const lasting = failed.filter((each) => this.failedBefore.includes(each));
     this.failedBefore = failed;
     if (lasting.length === 0) this.isOutdone = null;
     this.send({
       ...NOTHING_TO_REPORT,
-      unreachable: lasting.map(({ failure, id }) => ({ id, reason: failure })),
+      unreachable: lasting.map(({ failure, id }) => ({ id, reason: failure || 'no answer' })),
       clientError: this.lastingError() || this.comingError(),
       refusal: this.lastingRefusal(),
       certificateEnd: certificateEndOf(this.node.serverSockets),
     });
   }
+
+  private readonly isBroken = (backend: Backend): boolean => {
+    const { lastHeardMs, owed, state } = backend;
+    if (state !== 'open') return state === 'broken' || this.failedBefore.includes(backend);
+    const { delays, world } = this.node;
+    const silentMs = owed === 0 ? 0 : Math.min(delays.silentMs(backend), world.clock.monotonicMs() - lastHeardMs);
+    return silentMs >= SILENT_MS_MAX && !backend.mayBeBusy(silentMs);
+  };
 
   private send(report: SelfReport): void {
     const { controlPlane, load, tracing } = this.node;
@@ -121,8 +136,4 @@ export class SelfCheck {
     this.refusalCounts = counts;
     return new Set(counts).size > REFUSALS.seconds ? 'wrong user or password' : '';
   }
-}
-
-function isBroken({ state }: Backend): boolean {
-  return state === 'broken';
 }

@@ -20,7 +20,11 @@ export class ProxyStatistics extends TrafficStatistics {
   readonly retries = { lost: 0, refused: 0, noscript: 0 };
   /** Writes that were under way when the connection to their server was lost, by their outcome. */
   readonly interruptedWrites = { resent: 0, answered: 0, unknown: 0 };
-  readonly readRoutes = { local: { master: 0, replica: 0 }, remote: { master: 0, replica: 0 } };
+  readonly readRoutes = {
+    local: { master: 0, replica: 0 },
+    remote: { master: 0, replica: 0 },
+    unknown: { master: 0, replica: 0 },
+  };
   readonly rejections = { maxclients: 0, rate: 0, protected: 0 };
   /** The durations by group and class of command; null unless metrics are collected. */
   durations: Map<number, readonly Durations[]> | null = null;

@@ -30,6 +30,7 @@ export interface ProxyAddress {
   readonly port: number;
   readonly ports: Ports;
   readonly isSelf: boolean;
+  readonly zone?: string | undefined;
   /** Whether it is known to be lost or to drain. */
   readonly isGone: boolean;
 }
@@ -132,8 +133,8 @@ export class Siblings {
     this.checks++;
     sentinel.checkHealth();
     this.updateLinks();
-    for (const link of this.links.values())
-      link.check(link === sentinel.master || this.checks % CHECKS_PER_ROUND === 0);
+    const named = sentinel.mastersInUse;
+    for (const link of this.links.values()) link.check(named.includes(link) || this.checks % CHECKS_PER_ROUND === 0);
     this.review();
   }
 
@@ -171,6 +172,7 @@ export class Siblings {
     return {
       id: this.ownId,
       health: sentinel.health,
+      zone: this.node.settings.values['zone'],
       ports: ownPorts(this.node),
       isAlone: !this.node.isFollower && this.links.size === 0,
       askerHost: asker?.host ?? null,
@@ -185,7 +187,15 @@ export class Siblings {
     const port = ports[kind] ?? 0;
     if (port === 0) return null;
     const isGone = isLost || card?.health === GONE;
-    return { id: idOf(host, ports), host: hostFor(session, host), port, ports, isSelf: false, isGone };
+    return {
+      id: idOf(host, ports),
+      host: hostFor(session, host),
+      port,
+      ports,
+      isSelf: false,
+      isGone,
+      zone: card?.zone,
+    };
   }
 
   /** The address at which this client reaches the data of this proxy. */
@@ -196,9 +206,17 @@ export class Siblings {
     const own = addressOf(announce || localAddress);
     const host = announce === '' && knownHost !== null ? hostFor(session, knownHost) : own.host;
     const ports = ownPorts(this.node);
-    const isAsConnected = announce === '' && !isTls && session.role === null;
+    const isAsConnected = announce === '' && !isTls && session.role === null && session.zoneStatus === null;
     const port = isAsConnected ? own.port : (isTls && ports.tls) || ports.plain || ports.tls || own.port;
-    return { id: idOf(host, ports), host, port, ports, isSelf: true, isGone: drain.isLeaving };
+    return {
+      id: idOf(host, ports),
+      host,
+      port,
+      ports,
+      isSelf: true,
+      isGone: drain.isLeaving,
+      zone: settings.values['zone'],
+    };
   }
 
   /**

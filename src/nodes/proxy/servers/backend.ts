@@ -28,6 +28,7 @@ import {
   unreachable,
   wrongNode,
 } from '../error-replies';
+import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 import { protocolOf, type Lane } from './lanes';
 import {
@@ -462,6 +463,18 @@ export class Backend extends Pipeline implements LinkOwner {
   /** Whether the outcome of each command would be known after `sever`. */
   get losesNoReply(): boolean {
     return this.owed === this.unwritten || this.link?.name != null;
+  }
+
+  /** Whether the present master has got the commands of the connection with this name. A name begins with the term of its master. */
+  hasTermOf(connection: string): boolean {
+    return this.link?.name?.split('-')[0] === connection.split('-')[0];
+  }
+
+  /** Asks a cache-server to put back what it has taken for this client, as far as the replies have not left. */
+  putBackFor(client: Session): void {
+    if (this.link?.name == null) return;
+    const bounds = this.rangesOf(client).map((number) => number - this.firstNumbered);
+    if (bounds.length > 0) this.request(['SLOTCACHE', 'PUTBACK', ...bounds]);
   }
 
   /** Cuts the connection: no reply passes any more. */

@@ -8,7 +8,7 @@
  *
  * A write can be called back only by closing its connection. That is done as soon as its client has given up and the connection
  * is *stuck*: the server is frozen or out of reach, or has paused its writes. The commands of other clients on that connection are
- * then sent again (retries.ts). If one of those would get an error instead, the connection has LATE_MS to recover.
+ * then sent again (retries.ts).
  */
 import { isFailpointOn } from '../../../base';
 import { infoField } from '../../../parts/metrics';
@@ -21,7 +21,7 @@ import type { Backend } from './backend';
 import { READERS_PAIR, type Lanes } from './lanes';
 import type { Link } from './link';
 import { errorTextOf } from './replies';
-import { canRecoverAll, hasOnlyOneCommand } from './retries';
+import { hasOnlyOneCommand } from './retries';
 
 const DELAY_MS = 10;
 const ASK_AGAIN_MS = 250;
@@ -39,6 +39,8 @@ export class Delays {
   private readonly clientLists = new Map<Backend, { clients: ReadonlySet<Session>; madeMs: number }>();
   /** The connections whose servers have last answered that they pause writes. */
   private readonly paused = new WeakSet<Backend>();
+  /** How many commands each connection had sent when its clients were last told that it is stuck. */
+  private readonly stuckCommands = new WeakMap<Backend, number>();
   private readonly check = (): void => this.checkAll();
 
   constructor(private readonly node: ProxyNode) {}
@@ -56,6 +58,12 @@ export class Delays {
     const busy = this.watched.filter(isBusy);
     const owners = this.node.backends.ownersOf(database, 2);
     return owners.every(({ id }) => busy.some((each) => each.id === id)) ? busy[0].busyReply : null;
+  }
+
+  /** For how long the server of a connection has not answered why that is delayed. */
+  silentMs(backend: Backend): number {
+    const isAsked = this.askAtMs.get(backend) === Infinity;
+    return isAsked ? this.node.world.clock.monotonicMs() - this.askedMs.get(backend)! : 0;
   }
 
   /** The input of this client has ended. */
@@ -100,10 +108,9 @@ export class Delays {
     const { lastHeardMs, log } = backend;
     const silentMs = nowMs - Math.max(log.oldestSentMs, lastHeardMs);
     // A server that has paused its writes runs them in the order of their arrival, so a short pause needs nothing.
-    const isStuck = isAsked && silentMs >= STUCK_MS && nowMs - this.askedMs.get(backend)! >= STUCK_MS;
+    const isStuck = Math.min(silentMs, this.silentMs(backend)) >= STUCK_MS;
     const isLate = (isAsked || this.paused.has(backend)) && nowMs - log.oldestSentMs >= LATE_MS;
-    if (!backend.losesNoReply || !(isLate || (isStuck && canRecoverAll(this.node, backend)))) return;
-    backend.sever();
+    if (backend.losesNoReply && (isStuck || isLate)) backend.sever();
   }
 
   private checkAll(): void {
@@ -120,8 +127,15 @@ export class Delays {
       if (nowMs - backend.log.oldestSentMs < DELAY_MS) continue;
       backend.noteDelay(nowMs - DELAY_MS);
       if (nowMs >= (this.askAtMs.get(backend) ?? 0)) this.ask(backend, nowMs);
+      if (this.silentMs(backend) >= DELAY_MS) this.noteStuck(backend);
       if (isAbandoned) this.callBackIfStuck(backend, nowMs);
     }
+  }
+
+  private noteStuck(backend: Backend): void {
+    if (this.stuckCommands.get(backend) === backend.commands) return;
+    this.stuckCommands.set(backend, backend.commands);
+    for (const { presence } of backend.clients) presence.noteStuck();
   }
 
   private ask(backend: Backend, askedMs: number): void {

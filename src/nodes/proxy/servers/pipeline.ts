@@ -180,14 +180,16 @@ export abstract class Pipeline implements Flushable {
 
   // ── replies ──────────────────────────────────────────────────────────────────────────────────────────────────
 
-  /** Yields each command that was written and is not answered, with its ticket. A command is valid until the next one. */
-  *writtenCommands(): Generator<[Ticket, ReceivedCommand]> {
-    const writtenEnd = this.answered + this.owed - this.unwritten;
+  /** Returns for each run of this client's unanswered commands the number of the first one, and of the one after the last. */
+  protected rangesOf(client: Session): number[] {
+    const bounds: number[] = [];
     let number = this.answered;
     for (const ticket of this.inFlight.toArray()) {
-      const end = Math.min(writtenEnd, number + (ticket === OWN ? 1 : ticket.owed));
-      for (; number < end; number++) yield [ticket, this.log.commandAt(number)];
+      const first = number;
+      number += ticket === OWN ? 1 : ticket.owed;
+      if (ticket.client === client) bounds.push(first, number);
     }
+    return bounds;
   }
 
   /** The clients that have commands in flight. */

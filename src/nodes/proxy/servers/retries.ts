@@ -156,6 +156,8 @@ interface Loss {
 export class Retries {
   /** What the answer says that is being acted on. */
   mayFunctionsPublish = true;
+  /** Whether that answer is from the master that got the commands. It then also knows that they have published nothing. */
+  isSameMaster = false;
   private readonly waiting = new Set<Loss>();
 
   constructor(private readonly node: ProxyNode) {}
@@ -277,6 +279,7 @@ export class Retries {
     this.waiting.delete(loss);
     this.node.beginTurn();
     this.mayFunctionsPublish = mayFunctionsPublish(answer);
+    this.isSameMaster = loss.place !== null && master?.hasTermOf(loss.place.connection) === true;
     loss.done(master, answer);
   }
 
@@ -304,20 +307,6 @@ export class Retries {
     this.node.statistics.retries.lost += open.length;
     return open;
   }
-}
-
-/** Whether each client that still waits would get its reply if this connection were lost, and the same master answered. */
-export function canRecoverAll(node: ProxyNode, backend: Backend): boolean {
-  const readers = new Set<Session>();
-  for (const [ticket, command] of backend.writtenCommands()) {
-    const { client } = ticket;
-    if (client === null || client.presence.hasWaited || client.isClosed) continue;
-    const spec = resolve(commands, command)!;
-    if (lossesOf(ticket) >= RETRIES_MAX || mayPublish(node, spec, command)) return false;
-    if (isPlainRead(spec)) readers.add(client);
-    else if (mayWrite(spec) && readers.has(client)) return false;
-  }
-  return true;
 }
 
 /** Whether the proxy must first find out if a client is still there. It asks about all of them at once. */
@@ -367,13 +356,14 @@ function fatesOf(
 function changesOnlyData(node: ProxyNode, orphans: readonly Orphan[], index: number): boolean {
   const { command, ticket } = orphans[index];
   const spec = resolve(commands, command)!;
+  const { isSameMaster } = node.retries;
   if (ticket.receiver?.transaction === undefined)
-    return (spec.isWrite || isScript(spec)) && !mayPublish(node, spec, command);
+    return mayPublish(node, spec, command) ? isSameMaster : spec.isWrite || isScript(spec);
   for (let i = index - 1; i >= 0; i--) {
     const queued = resolve(commands, orphans[i].command)!;
     if (queued.name === 'MULTI') return true;
     // A cursor means something else at another master.
-    if (queued.name.endsWith('SCAN') || mayPublish(node, queued, orphans[i].command)) break;
+    if (!isSameMaster && (queued.name.endsWith('SCAN') || mayPublish(node, queued, orphans[i].command))) break;
   }
   return false;
 }

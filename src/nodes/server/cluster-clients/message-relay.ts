@@ -15,7 +15,7 @@ import { ascii, GIB, KIB, MIB, Output, sum, type Bytes } from '../../../base';
 import { replyBulk } from '../../../commands';
 import type { Flushable } from '../../../net';
 import { ReplyWriter } from '../../../resp';
-import { clusterSlotOf, mayHaveFailedOver, type Group, type Member } from '../../../slots';
+import { clusterSlotOf, type Group, type Member } from '../../../slots';
 import { AT_CHANNELS, AT_PROXIES, AT_SHARDS } from '../broker';
 import type { DataNode } from '../data-node';
 import type { MessageSink } from '../memory/message-flow';
@@ -45,7 +45,6 @@ export class MessageRelay {
   private peers: readonly Peer[] = [];
   /** The groups with slots. */
   private owners: readonly Group[] = [];
-  private group: Group | null = null;
   /** The links from other members, with the kinds of subscribers that each has had messages for. */
   private readonly senders = new WeakMap<Session, number>();
 
@@ -63,11 +62,7 @@ export class MessageRelay {
   }
 
   follow(): void {
-    const { group: before } = this;
     const { self, view } = this.place;
-    this.group = this.place.group;
-    if (before !== null && mayHaveFailedOver(before, this.group) && before.master?.id !== self?.id)
-      this.node.broker.closeSubscribers(AT_CHANNELS | AT_SHARDS, 'the master of this node was lost');
     const known = new Map(this.peers.map((peer) => [peer.member.node, peer]));
     const peerOf = (group: Group, member: Member): Peer => {
       const peer = known.get(member.node);

@@ -4,7 +4,7 @@
  * Files alone do not show that, because a crash may have taken any number of writes that a replica still has. So a master
  * that has stored everything for its shutdown leaves a note with its run id and its position. The note counts if the loaded
  * data reach that position. It need not be removed, because the config servers ask only about the last process that they
- * accepted. A missing note is always safe: the group then waits for its other members.
+ * accepted. A missing note is always safe. standing.ts does the same for a crash, as long as the boot lasts.
  */
 import { CacheError, readWhole, replaceFile } from '../../../base';
 import type { DataNode } from '../data-node';

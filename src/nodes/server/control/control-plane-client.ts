@@ -20,7 +20,7 @@
 import { everyUnlessCalm, isFailpointOn } from '../../../base';
 import { addressOf, networkOf, type ReplyHandler } from '../../../net';
 import type { Reply } from '../../../resp';
-import { GROUP_NONE, hasMasterRestarted, type ClusterView } from '../../../slots';
+import { GROUP_NONE, hasMasterRestarted, mayHaveFailedOver, type ClusterView } from '../../../slots';
 import {
   connectAsSet,
   expectationOf,
@@ -32,6 +32,7 @@ import {
   type ViewFollower,
   type Words,
 } from '../../../parts/views';
+import { AT_CHANNELS, AT_SHARDS } from '../broker';
 import type { DataNode } from '../data-node';
 import type { MasterAddress } from '../replication/replication';
 import { SharedSettings } from '../settings/shared-settings';
@@ -45,6 +46,7 @@ import { JoinRequest } from './join-request';
 import { LeaseGuard } from './lease-guard';
 import type { Demotion } from './lost-writes';
 import type { Fork, Rollback } from './rollback';
+import { Standing } from './standing';
 import { WriteFreeze } from './write-freeze';
 
 /** The lease that the node grants itself under the failpoint `pending-serves`. */
@@ -71,6 +73,7 @@ export class ControlPlaneClient implements ViewFollower {
   readonly identity: Identity;
   readonly grants: Grants;
   readonly cleanStop: CleanStop;
+  readonly standing: Standing;
   readonly confirmers: Confirmers;
   readonly rollback: Rollback;
   readonly localOverrides: LocalOverrides;
@@ -124,6 +127,7 @@ export class ControlPlaneClient implements ViewFollower {
     this.identity = new Identity(node);
     this.grants = new Grants(node.world, this.identity);
     this.cleanStop = new CleanStop(node, this.identity);
+    this.standing = new Standing(node);
     this.rollback = node.replication.rollback;
     this.localOverrides = new LocalOverrides(node);
     this.groupLease = new GroupLease(node, this.guard);
@@ -146,6 +150,7 @@ export class ControlPlaneClient implements ViewFollower {
       settings.set('replicaof', ['no', 'one'], 'client');
     }
     this.cleanStop.read();
+    this.standing.read();
     world.log('notice', 'Waiting for the config servers to assign a role to this node');
     if (isFailpointOn('pending-serves')) this.guard.renewed(world.clock.monotonicMs(), FAILPOINT_LEASE_MS, 0);
     if (this.identity.directory === null && !this.node.moves!.hasKeys) this.identity.bind('', GROUP_NONE);
@@ -226,6 +231,7 @@ export class ControlPlaneClient implements ViewFollower {
     if (this.replicasAwaitedMs > 0) this.awaitReplicas(this.replicasAwaitedMs - elapsedMs);
     this.groupLease.tick(nowMs, identity.node);
     this.joinRequest?.tick(nowMs);
+    this.standing.review(this.duty === 'serve' || this.node.replication.replicaRole.isConnected);
     if (this.duty === 'wait') this.node.replication.replicaRole.dropStalledLoad();
     this.storeInMs -= elapsedMs;
     if (this.storeInMs <= 0) this.store();
@@ -363,6 +369,8 @@ export class ControlPlaneClient implements ViewFollower {
     this.localOverrides.review();
     this.node.replication.quorumChanged();
     if (hasMasterRestarted(before, this.newestView!.group(this.group))) this.node.replication.replicaRole.reconnect();
+    if (before !== null && this.node.isReplica && mayHaveFailedOver(before, this.newestView!.group(this.group)))
+      this.node.broker.closeSubscribers(AT_CHANNELS | AT_SHARDS, 'the master of this node was lost');
     this.grants.learn(view.group(this.identity.group)?.epoch ?? 0, false);
     this.groupLease.follow(this.tenure, this.newestView);
     this.storeInMs = Math.min(this.storeInMs, STORE_AFTER_VIEW_MS);
@@ -489,7 +497,6 @@ export class ControlPlaneClient implements ViewFollower {
     const frozen = this.writeFreeze.last;
     if (frozen?.epoch === epoch && forkStream === replication.history.id && forkOffset >= frozen.offset) {
       if (replication.fixedQuorum === 0) this.node.quorum?.confirm(frozen.offset);
-      this.node.heldMessages.sendUpTo(frozen.offset);
       this.guard.releaseReplies(this.node.sessions.values(), this.node.clusterClients !== null);
     }
     this.guard.resign();

@@ -40,6 +40,7 @@ export function controlPlaneFields(node: DataNode): Fields {
     slotcache_left_behind: Number(replication.isReplica && replication.replicaRole.isLeftBehind),
     slotcache_keeps_files: Number(persistence.keepsFiles),
     slotcache_clean_runs: isPending ? controlPlane.cleanStop.runIds.join(' ') : '',
+    slotcache_kept_run: controlPlane.standing.keptRunId,
     slotcache_stopping: Number(gracefulShutdown.awaitsReplicas),
     slotcache_write_error: states.misconfiguration ?? '',
     slotcache_link_error: replication.isReplica ? oneLine(replication.replicaRole.linkFailure) : '',

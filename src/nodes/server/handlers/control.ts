@@ -6,7 +6,7 @@
  * a change of master is detected. A node that is not managed by config servers has no epoch and accepts every
  * proxy.
  *
- * ABANDON, ACKNOWLEDGED, CALLER, EXPECT, GRANT, LINK, MESSAGE, MISSED, NUMBER, OUTCOMES, REPEAT, ROUTED, TENANTS and WRITTEN are exempt from ACL rules, so that users with a short
+ * ABANDON, ACKNOWLEDGED, CALLER, EXPECT, GRANT, LINK, MESSAGE, MISSED, NUMBER, OUTCOMES, PUTBACK, REPEAT, ROUTED, TENANTS and WRITTEN are exempt from ACL rules, so that users with a short
  * list of commands need no new ones. Their handlers check the login.
  */
 import { asBuffer, noHeapRoomFor } from '../../../base';
@@ -48,7 +48,7 @@ const proxyUsers = new WeakMap<Session, Session['user']>();
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 type Names =
-  `SLOTCACHE ${'ABANDON' | 'ACKNOWLEDGED' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'LISTEN' | 'MESSAGE' | 'MISSED' | 'NUMBER' | 'OUTCOMES' | 'RELEASE' | 'REPEAT' | 'ROUTED' | 'SUBSCRIBERS' | 'TENANTS' | 'VIEW' | 'WRITTEN'}`;
+  `SLOTCACHE ${'ABANDON' | 'ACKNOWLEDGED' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'LISTEN' | 'MESSAGE' | 'MISSED' | 'NUMBER' | 'OUTCOMES' | 'PUTBACK' | 'RELEASE' | 'REPEAT' | 'ROUTED' | 'SUBSCRIBERS' | 'TENANTS' | 'VIEW' | 'WRITTEN'}`;
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE ABANDON'(call) {
@@ -295,6 +295,24 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     if (isStale(call, controlPlane, controlPlane.group, epoch)) return;
     if (replication.isReplica) return call.reply.error(NOT_A_MASTER);
     controlPlane.writeFreeze.begin(call, epoch, durationMs);
+  },
+
+  'SLOTCACHE PUTBACK'(call) {
+    const { node, reply, session } = call;
+    if (!session.authenticated) return reply.error(NO_AUTH);
+    if (session.numbering === null) return reply.error(NOT_A_PROXY);
+    const bounds: number[] = [];
+    for (let i = 2; i < call.argc; i++) {
+      bounds.push(call.integer(i));
+      if (Number.isNaN(bounds.at(-1))) return;
+    }
+    // The numbers are asked for in ascending order. One is in a range if an odd number of bounds is at or below it.
+    let passed = 0;
+    node.heldTakes.requested(session, (number) => {
+      while (bounds[passed] <= number) passed++;
+      return passed % 2 === 1;
+    });
+    reply.ok();
   },
 
   'SLOTCACHE RELEASE'(call) {

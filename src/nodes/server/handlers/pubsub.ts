@@ -57,7 +57,7 @@ function publish(call: NodeCall, kind: 'channel' | 'shard'): void {
   } else {
     call.reply.integer(spread(node, kind, isFromProxy, call.arg(1), call.arg(2)));
   }
-  if (!isReplay) replication.forwardMessage(call.args);
+  if (!isReplay) replication.marks.messages++;
 }
 
 /** Sends a message to the subscribers of this node and of the others. Returns the number of the former. */
@@ -68,6 +68,7 @@ function spread(
   channel: Bytes,
   message: Bytes,
 ): number {
+  node.replication.forwardMessage(kind, channel, message);
   const isForAll = node.clusterClients?.messages.send(kind, channel, message, isFromProxy) ?? true;
   return node.broker.publish(kind, channel, message, isForAll);
 }

@@ -83,6 +83,8 @@ export class Exporter implements PacedJob {
   closedHold = 0;
   readonly slots: readonly SlotId[];
   private copy: Copy | null = null;
+  /** The offset of the journal at which the slots were closed. */
+  private closedOffset = 0;
   /** For a relay: where the stream of its master must have come before the seal. */
   private position: Position | null = null;
   private ending: ExportReport['phase'] | null = null;
@@ -106,6 +108,11 @@ export class Exporter implements PacedJob {
     );
   }
 
+  /** Whether the slots are closed, but a change of their keys would still reach the target. */
+  get isSealDue(): boolean {
+    return this.closedHold !== 0 && this.copy?.sealSent !== this.closedHold;
+  }
+
   /** @param hold that of the request; 0 for none */
   report(hold = 0): ExportReport {
     const { copy, ending, problem } = this;
@@ -124,6 +131,7 @@ export class Exporter implements PacedJob {
   }
 
   seal(hold: number, position: Position | null): void {
+    if (hold !== this.closedHold) this.closedOffset = this.node.journal.offset;
     this.closedHold = hold;
     this.position = position;
     this.moves.pacer.wake();
@@ -165,7 +173,7 @@ export class Exporter implements PacedJob {
       return false;
     }
     if (copy.begins > 1) this.lose(`a database of group ${this.move.source} was flushed`, false);
-    else if (isAllSent && isCommitted && closedHold !== 0 && this.hasReachedPosition) this.sendSeal(copy);
+    else if (isAllSent && isCommitted && closedHold !== 0 && this.hasAllChanges) this.sendSeal(copy);
     else this.requestAnswers(copy, isAllSent);
     return !isAllSent;
   }
@@ -188,8 +196,9 @@ export class Exporter implements PacedJob {
     return this.node.world.clock.monotonicMs();
   }
 
-  private get hasReachedPosition(): boolean {
+  private get hasAllChanges(): boolean {
     const { node, position } = this;
+    if (node.heldTakes.mayReturn(this.closedOffset)) return false;
     const { history, isReplica, offset } = node.replication;
     return !isReplica || (position?.id === history.id && offset >= position.offset);
   }

@@ -51,7 +51,7 @@ export class AppendOnly implements JournalSink {
   delayedSyncs = 0;
   /** Whether syncs are suspended, because a snapshot is being written and `no-appendfsync-on-rewrite` is set. */
   isSyncSuspended: () => boolean = () => false;
-  /** Called when `syncedOffset` has grown. */
+  /** Called when `syncedOffset` has grown, and when a change of files has ended. */
   onSynced: () => void = () => undefined;
 
   private current: LogFile | null = null;
@@ -126,6 +126,11 @@ export class AppendOnly implements JournalSink {
     if (current.riskMs >= 0) return current.syncedOffset;
     // The stream may contain more, such as pings, which no file needs.
     return node.journal.isPending ? current.writtenOffset : node.journal.offset;
+  }
+
+  /** Journal offset up to which everything is written. */
+  get writtenOffset(): number {
+    return this.node.journal.isPending ? (this.current?.writtenOffset ?? 0) : Infinity;
   }
 
   /** Whether the files would give this offset of the stream after a loss of power. If not, a sync begins, under any policy. */
@@ -321,6 +326,7 @@ export class AppendOnly implements JournalSink {
       this.writeHead!();
     }
     this.commit();
+    this.onSynced();
   }
 
   /** Completes the change at once, and blocks until that is done. */

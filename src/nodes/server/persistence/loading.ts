@@ -63,6 +63,9 @@ export class Loading implements LoadingProgress {
   /** Where the seal at its end begins; null if there is none. */
   sealStart: number | null = null;
 
+  /** Whether nothing was cut off, and no command has failed. */
+  isWhole = true;
+
   private readonly parts: AofPart[];
   /** The tails beside an RDB file, of which it may name one. */
   private readonly tailIds: readonly string[];
@@ -238,6 +241,7 @@ export class Loading implements LoadingProgress {
     }
     if (this.hasDeletedEarly) return;
     this.hasFailedCommand = true;
+    this.isWhole = false;
     this.node.world.log('warning', `${path}: a command fails that succeeded when it was written: ${error}`);
   }
 
@@ -309,6 +313,7 @@ export class Loading implements LoadingProgress {
   /** Cuts off the incomplete end of the last part. */
   private truncate({ path }: AofPart, size: number, what: string): void {
     const { files, log } = this.node.world;
+    this.isWhole = false;
     log('warning', `!!! Warning: short read while loading the AOF file ${fileNameOf(path)}!!! ${what}`);
     log('warning', `Truncating the AOF ${fileNameOf(path)} at offset ${size}`);
     const file = files.append(path);

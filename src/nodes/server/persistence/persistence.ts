@@ -58,6 +58,8 @@ export class Persistence {
   private cancelTick: (() => void) | null = null;
   /** Whether the data from disk were loaded. Only then the node may write files by itself. */
   hasStarted = false;
+  /** Whether they came from append-only files without any damage. */
+  wasLogWhole = false;
   /** A full sync is replacing the data, or has failed to. The files on disk are complete and the data are not. */
   isSuspended = false;
   private isStopped = false;
@@ -221,6 +223,7 @@ export class Persistence {
     }
     const loading = Loading.ofParts(node, parts);
     this.resumeStream(await this.load(loading));
+    this.wasLogWhole = loading.isWhole;
     if (node.settings.values['appendonly']) appendOnly.resume(loading.endsWithBatch, loading.sealStart);
     this.saves.noteLoaded();
   }
@@ -556,6 +559,7 @@ export class Persistence {
     } catch (error) {
       this.node.world.log('warning', `The append-only file could not be written completely: ${reasonOf(error)}`);
     }
+    if (!this.isStopped) this.node.controlPlane?.standing.withdraw();
     if (wasOn) this.choice.noteLog();
     this.history.changed();
   }

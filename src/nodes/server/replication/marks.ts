@@ -16,7 +16,7 @@
  *   node that becomes a master again closes those of its earlier term.
  */
 import { ascii, copyBytes, CR, DOLLAR, EMPTY_BUFFER, isFailpointOn, LF, readInt32, widen } from '../../../base';
-import { FLAG_READONLY, type CommandSpec } from '../../../commands';
+import { commands, FLAG_READONLY, type CommandSpec } from '../../../commands';
 import type { Feeds } from '../../../parts/replication';
 import { HEAD_BYTES_MAX, writeHead } from '../../../resp';
 import type { DataNode } from '../data-node';
@@ -29,6 +29,8 @@ const FRAME_BYTES_MAX = PING.length + HEAD_BYTES_MAX + TERM_BYTES + 2;
 /** A record carries replies up to this size, and some more for each command. Replicas must receive them all. */
 const REPLY_BYTES_MAX = 4096;
 const REPLY_BYTES_PER_COMMAND = 16;
+/** SLOTCACHE PUTBACK changes earlier replies, so these must be recorded before it. */
+const ENDS_RUN = commands.all.map(({ flags, name }) => (flags & FLAG_READONLY) !== 0 || name === 'SLOTCACHE PUTBACK');
 const CONNECTIONS_PER_TERM_MAX = 2 ** 31 - 1;
 
 /** One period of one process as a master. */
@@ -72,8 +74,8 @@ export class Numbering {
   ) {}
 
   /** Must be called before a command runs. */
-  begin({ flags }: CommandSpec): void {
-    if ((flags & FLAG_READONLY) !== 0) {
+  begin({ id }: CommandSpec): void {
+    if (ENDS_RUN[id]) {
       if (this.isInRun) this.endRun();
     } else if (!this.isInRun) {
       this.isInRun = true;
@@ -99,6 +101,14 @@ export class Numbering {
     const hasReplies = length <= lengthMax && !session.isSuspended && !session.closing;
     if (term !== marks.own) return;
     term.pending.add(this.connection, first, count, buffer, hasReplies ? position - length : position, position);
+  }
+
+  /** A command has got another reply. Of two records, the later one counts. */
+  amend(number: number, reply: Uint8Array): void {
+    if (this.term !== this.marks.own) return;
+    this.term.pending.add(this.connection, number, 1, reply, 0, reply.length);
+    // A log keeps only where the last record of a connection ends.
+    this.announce();
   }
 
   /** Adds a record without commands, from which on a log knows this connection. */

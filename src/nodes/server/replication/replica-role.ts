@@ -333,9 +333,11 @@ export class ReplicaRole implements Flushable {
 
   /** The values of REPLCONF ACK: the applied offset, and with an append-only file also the offset that is on disk. */
   private acknowledgement(): number[] {
-    const { defersAlways, syncedOffset } = this.node.persistence.appendOnly;
+    const { controlPlane, persistence } = this.node;
+    const { defersAlways, syncedOffset, writtenOffset } = persistence.appendOnly;
     const onDisk = Math.min(syncedOffset, this.offset);
-    return onDisk < 0 ? [this.offset] : [defersAlways ? onDisk : this.offset, onDisk];
+    const kept = controlPlane?.standing.isNoted === true ? Math.min(writtenOffset, this.offset) : this.offset;
+    return onDisk < 0 ? [kept] : [defersAlways ? onDisk : kept, onDisk];
   }
 
   private introduce(): Introduction {

@@ -15,8 +15,7 @@
  * the former master need only what they lack. Whenever the id changes, the node disconnects its own replicas; they
  * reconnect and learn the new id.
  */
-import { assert, isFailpointOn, Output } from '../../../base';
-import type { CommandArguments } from '../../../commands';
+import { ascii, assert, isFailpointOn, Output, type Bytes } from '../../../base';
 import { Feeds, History, type ReplicaFeed } from '../../../parts/replication';
 import { encodeCommand, ReplyWriter } from '../../../resp';
 import type { StreamPosition } from '../../../storage';
@@ -34,6 +33,7 @@ import { OlderReplicas } from './older-replicas';
 import { StoredBacklog } from './stored-backlog';
 
 const TICK_MS = 100;
+const PUBLISH_HEADS = { channel: ascii('*3\r\n$7\r\nPUBLISH\r\n'), shard: ascii('*3\r\n$8\r\nSPUBLISH\r\n') };
 const GET_SYNCED_ACK = encodeCommand(['REPLCONF', 'GETACK', SYNC_REQUEST]);
 
 /** Address of a master. */
@@ -232,12 +232,14 @@ export class Replication {
   }
 
   /** Sends a PUBLISH to the replicas, after the writes of this turn. It bypasses the journal, and so the file. */
-  forwardMessage({ argc, buffer, starts, ends }: CommandArguments): void {
-    const { messages } = this;
-    this.marks.messages++;
+  forwardMessage(kind: 'channel' | 'shard', channel: Bytes, message: Bytes): void {
+    const { messages, node } = this;
     if (this.isReplica || !this.feeds.hasBacklog) return;
-    messages.array(argc);
-    for (let i = 0; i < argc; i++) messages.bulkAt(buffer, starts[i], ends[i]);
+    messages.raw(PUBLISH_HEADS[kind]);
+    messages.bulk(channel);
+    messages.bulk(message);
+    // A held message leaves when a replica answers, and nothing else may end that turn.
+    node.turn.join(node.heldMessages);
   }
 
   get waitingMessageBytes(): number {

@@ -6,8 +6,8 @@
  *
  * A command runs at once, and its reply is written as usual. If it has written, or has used a key with an unconfirmed
  * write (unconfirmed-keys.ts), the reply is then *held* in the output of its session. So are all later replies, because
- * those of a client keep their order. Requests are never held back, so pipelines stay pipelined, and a turn with a
- * thousand writes costs one round trip to the replicas.
+ * those of a client keep their order. Requests are held back only while the replies take too much memory. So pipelines stay
+ * pipelined, and a turn with a thousand writes costs one round trip to the replicas.
  *
  * At the end of a turn, the replicas are asked to acknowledge by REPLCONF GETACK in the stream. Only one request is under
  * way at a time. Writes that come meanwhile travel with the next one, so the number of messages adapts to the speed of
@@ -24,6 +24,7 @@
  */
 import Denque from 'denque';
 import { assert, AwakeClock } from '../../../base';
+import { FLAG_READONLY, type CommandArguments, type CommandSpec } from '../../../commands';
 import type { Feeds } from '../../../parts/replication';
 import type { Flushable } from '../../../net';
 import type { DataNode } from '../data-node';
@@ -54,9 +55,10 @@ type QuorumHost = Pick<
   DataNode,
   | 'diskHold'
   | 'heldMessages'
-  | 'heldPops'
+  | 'heldTakes'
   | 'journal'
   | 'keyspace'
+  | 'pauses'
   | 'quorum'
   | 'sessions'
   | 'settings'
@@ -85,6 +87,7 @@ export class WriteQuorum implements Flushable {
   /** The offset of the last request to acknowledge. Its answer is awaited until that offset is confirmed. */
   private requestedOffset = 0;
   private failure: Failure | null = null;
+  private isAnyDelayed = false;
   private readonly clock: AwakeClock;
   private cancelTimer: (() => void) | null = null;
 
@@ -156,6 +159,14 @@ export class WriteQuorum implements Flushable {
     if (this.refusal !== null) this.giveUp();
   }
 
+  /** Is asked while the clients take too much memory. Whether a command must wait, because a reply of any length would be held. */
+  delays(session: Session, spec: CommandSpec, args?: CommandArguments): boolean {
+    if (!this.isHolding || !session.isApplication || session.isReplica || args === undefined) return false;
+    const isWrite = (spec.flags & FLAG_READONLY) === 0 && spec.firstKey > 0;
+    if (isWrite || (session.heldBytes === 0 && this.keys.offsetOf(spec, args) <= this.confirmedOffset)) return false;
+    return (this.isAnyDelayed = true);
+  }
+
   /** Resets the state before the first reply is held. The stream may have changed since the last one. */
   private begin(): void {
     this.turns.clear();
@@ -188,6 +199,12 @@ export class WriteQuorum implements Flushable {
       if (held.release(offset)) this.node.turn.join(session);
       if (!held.isEmpty) holdingSessions.push(session);
     }
+    this.resumeDelayed();
+  }
+
+  private resumeDelayed(): void {
+    if (this.isAnyDelayed) this.node.pauses.resumeAll();
+    this.isAnyDelayed = false;
   }
 
   // ── at the end of a turn ─────────────────────────────────────────────────────────────────────────────────────
@@ -230,6 +247,7 @@ export class WriteQuorum implements Flushable {
     if (!this.isHolding) return;
     if (typeof this.needed === 'number') return this.failLater(this.heldOffset);
     while (this.isHolding) this.holdingSessions.shift()!.kill();
+    this.resumeDelayed();
   }
 
   /** This master seems to be cut off, so its own clients should look for another. A proxy learns of that by itself. */
@@ -261,7 +279,7 @@ export class WriteQuorum implements Flushable {
     };
     for (const session of holdingSessions.toArray()) {
       const hold = session.replyHold!;
-      if (hold.byReplicas.reaches(offset)) node.heldPops.putBack(session);
+      if (hold.byReplicas.reaches(offset)) node.heldTakes.putBack(session);
       if (!hold.byReplicas.fail(offset, session.out, session.outputBytes, countedErrorAt)) continue;
       // The errors have moved the replies behind them.
       hold.markedBytes = hold.syncedBytes = 0;

@@ -3,7 +3,7 @@
  *
  * That concerns the messages of transactions and scripts, and keyspace events. They wait for all writes up to the end of
  * their turn, and for a lease, like the replies to those writes. Messages keep their order, so any other message waits while
- * one is held. PUBLISH still answers at once with the number of its receivers.
+ * one is held. The replicas get a message when it leaves here, because they have subscribers too. PUBLISH still answers at once with the number of its receivers.
  *
  * If the writes may never be confirmed, the messages are dropped. The subscribers are then closed, which is how they always
  * learn that they may have missed something.
@@ -38,6 +38,10 @@ export class HeldMessages implements Flushable {
   private heldBytes = 0;
 
   constructor(private readonly node: Host) {}
+
+  get isEmpty(): boolean {
+    return this.queue.isEmpty();
+  }
 
   /** Whether a new message must go through `add`. */
   holds(mayAnnounceWrite: boolean): boolean {
@@ -79,13 +83,7 @@ export class HeldMessages implements Flushable {
   /** Replicas have the writes up to this offset. After the end of the lease, that is too late for a failover. */
   confirm(offset: number): void {
     const { node, queue } = this;
-    if (!queue.isEmpty() && node.controlPlane?.guard.isHeld(node.world.clock.monotonicMs()) !== false)
-      this.sendUpTo(offset);
-  }
-
-  /** Sends the messages about the writes up to this offset, which no failover can lose. */
-  sendUpTo(offset: number): void {
-    const { queue } = this;
+    if (queue.isEmpty() || node.controlPlane?.guard.isHeld(node.world.clock.monotonicMs()) === false) return;
     while (!queue.isEmpty() && queue.peekFront()!.offset <= offset) {
       const { bytes, channelBytes, send } = queue.shift()!;
       this.heldBytes -= bytes.length + HEAP_BYTES_PER_MESSAGE;

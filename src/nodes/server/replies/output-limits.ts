@@ -19,7 +19,10 @@ const UNAUTHENTICATED_BYTES_MAX = 64 * 1024;
 export function isOverOutputLimit(session: Session, { values }: ServerSettings, nowMs: number): boolean {
   const { feed, isLink, isMonitor, isReplica, isSubscriber } = session;
   const isCatchingUp = feed?.isCatchingUp === true;
-  const unsentBytes = session.unsentBytes - (isCatchingUp ? Math.min(feed.snapshotBytes, SNAPSHOT_BYTES_MAX) : 0);
+  // Messages for a subscriber cannot be held back like its commands, so they count even if they wait for replicas.
+  const heldBytes = isSubscriber || isMonitor ? 0 : session.heldBytes;
+  const unsentBytes =
+    session.unsentBytes - (isCatchingUp ? Math.min(feed.snapshotBytes, SNAPSHOT_BYTES_MAX) : heldBytes);
   if (!session.authenticated && unsentBytes > UNAUTHENTICATED_BYTES_MAX) return true;
   if (isLink) return (isSubscriber || isMonitor) && unsentBytes > LINK_BYTES_MAX;
   const limit =
@@ -62,6 +65,6 @@ export function clientsToEvict(sessions: Iterable<Session>, { values }: ServerSe
   return evicted;
 }
 
-function bytesOf({ parser, transaction, unsentBytes }: Session): number {
-  return parser.memoryBytes + (transaction?.memoryBytes ?? 0) + unsentBytes;
+function bytesOf({ heldBytes, parser, transaction, unsentBytes }: Session): number {
+  return parser.memoryBytes + (transaction?.memoryBytes ?? 0) + unsentBytes - heldBytes;
 }

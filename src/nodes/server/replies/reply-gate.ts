@@ -17,7 +17,7 @@
 import Denque from 'denque';
 import { ascii, assert, type Output } from '../../../base';
 import type { Session } from '../session';
-import type { HeldPop } from './held-pops';
+import type { HeldTake } from './held-takes';
 
 /** The answer of `sendableBytes` if nothing is held back. */
 export const ALL_BYTES = Infinity;
@@ -41,13 +41,24 @@ export class ReplyHold {
   awaitsLease = false;
   /** The replies that wait for replicas. Set by WriteQuorum. */
   readonly byReplicas = new HeldReplies();
-  /** The pops among the replies. The first ones may have left. Set by HeldPops. */
-  readonly pops = new Denque<HeldPop>();
+  /** The takes among the replies. The first ones may have left. Set by HeldTakes. */
+  readonly takes = new Denque<HeldTake>();
 
-  /** The replies at these positions were each replaced by one of this length. */
-  replaced(replies: readonly Range[], bytes: number): void {
+  /** The replies to these takes, which are in their order, were each replaced by one of this length. */
+  replaced(replies: readonly HeldTake[], bytes: number): void {
     this.byReplicas.shift(replies, bytes);
     this.markedBytes = this.syncedBytes = 0;
+    for (let count = this.takes.length, passed = 0, growth = 0; count > 0; count--) {
+      const take = this.takes.shift()!;
+      if (take === replies[passed]) {
+        growth += bytes - (take.end - take.start);
+        passed++;
+      } else {
+        take.start += growth;
+        take.end += growth;
+        this.takes.push(take);
+      }
+    }
   }
 }
 

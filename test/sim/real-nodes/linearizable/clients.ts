@@ -5,13 +5,12 @@
  * A client that has waited for its patience closes its connection, and goes on elsewhere. The network is watched for the
  * values of writes, because only a write that was delayed on its way to a data node, where nobody could call it back, may run late.
  */
-import { LATE_MS } from '../../../../src/nodes/proxy/clients/presence';
 import type { Reply } from '../../../../src/resp';
 import type { VirtualConnection } from '../../virtual-network';
 import { anyOf, type Cluster } from '../cluster';
 import { HOST } from '../process';
 import { runScript, type Script } from '../script';
-import { followUpOf, ROLES, type Call, type History, type Role } from './history';
+import { followUpOf, ROLES, type Call, type History, type JobExcuse, type Role } from './history';
 
 export type Way = 'proxy' | 'direct name' | 'cluster';
 
@@ -23,6 +22,9 @@ const CALL_BACK_MS_MAX = 250;
 /** Clients send more for a while around a fault, because that is when races happen. */
 const EAGER_PAUSE_MS_MAX = 20;
 const EAGER_MS = 150;
+const POPPED = /queue\r\n\$\d+\r\nvalue-(\d+)/g;
+/** A pop that was given up is put back within this time, as long as its master and its proxy are well. */
+const PUT_BACK_MS_MAX = 4000;
 
 interface Client {
   readonly name: string;
@@ -39,12 +41,15 @@ interface Client {
 
 export class Clients {
   isStopped = false;
+  /** When something else than a replica was first struck. From then on, a job may be lost with its master or its proxy. */
+  disturbedMs = Infinity;
   private readonly all: Client[] = [];
   private eagerUntilMs = 0;
   /** By the value of a write, when it was last sent to a data node, and when one last read it. */
   private readonly sentMs = new Map<number, number>();
   private readonly readMs = new Map<number, number>();
-  private readonly ports = new Map<Call, number | null>();
+  /** The jobs that were written to the connection of a client. */
+  private readonly sentJobs = new Set<number>();
   private readonly sentByProxy = new Set<number>();
 
   /** @param hasReadingProxy whether only readers use the first proxy */
@@ -52,7 +57,11 @@ export class Clients {
     private readonly cluster: Cluster,
     private readonly hasReadingProxy: boolean,
   ) {
-    cluster.network.onWrite = (connection, bytes) => this.note(this.sentMs, connection, bytes);
+    cluster.network.onWrite = (connection, bytes) => {
+      this.note(this.sentMs, connection, bytes);
+      if (connection.peer.host !== cluster.outside) return;
+      for (const [, id] of Buffer.from(bytes).toString('latin1').matchAll(POPPED)) this.sentJobs.add(Number(id));
+    };
     cluster.network.onRead = ({ peer }, bytes) => this.note(this.readMs, peer, bytes);
   }
 
@@ -98,8 +107,7 @@ export class Clients {
   wasDelayed(older: Call, newer: Call): boolean {
     const knownMs = older.endedMs + this.cluster.layout.latencyMs + 1;
     const readMs = this.readMs.get(older.id)!;
-    const couldBeStopped =
-      this.sentByProxy.has(older.id) && readMs > knownMs + this.graceMsOf(older) + CALL_BACK_MS_MAX;
+    const couldBeStopped = this.sentByProxy.has(older.id) && readMs > knownMs + CALL_BACK_MS_MAX;
     const isExcused = this.sentMs.get(older.id)! <= knownMs && readMs >= newer.calledMs && !couldBeStopped;
     if (isExcused) this.cluster.probes.saw('late writes excused');
     else
@@ -109,17 +117,12 @@ export class Clients {
     return isExcused;
   }
 
-  /** A proxy waits longer before it closes a connection on which another client has a message, which it cannot send again. */
-  private graceMsOf(older: Call): number {
-    const { calledMs, client, endedMs } = older;
-    const others = this.all
-      .flatMap(({ calls, name }) => (name === client ? [] : calls))
-      .filter((call) => this.ports.get(call) === this.ports.get(older));
-    const overlaps = (call: Call): boolean => call.calledMs < endedMs + CALL_BACK_MS_MAX && call.endedMs > endedMs;
-    return others.some((call) => call.kind === 'order' && overlaps(call))
-      ? Math.max(0, calledMs + LATE_MS - endedMs)
-      : 0;
-  }
+  /** A job may be lost only if its reply has left, or in a fault of another process than a replica. */
+  readonly unexplainedJobs: JobExcuse = (missing, pops) => {
+    const disturbed = pops.filter(({ endedMs }) => endedMs + PUT_BACK_MS_MAX > this.disturbedMs);
+    const unsent = missing.filter(({ id }) => !this.sentJobs.has(id));
+    return missing.length > pops.length ? missing.slice(pops.length) : unsent.slice(disturbed.length);
+  };
 
   private note(times: Map<number, number>, { host, peer }: VirtualConnection, bytes: Uint8Array): void {
     const { outside, proxies, servers, time } = this.cluster;
@@ -169,7 +172,6 @@ export class Clients {
       if (this.isStopped) return;
       const call = history.begin(followUp ?? anyOf(random, ROLES[role]), name, time.nowMs);
       calls.push(call);
-      this.ports.set(call, port);
       const replies = yield call.commands;
       history.end(call, replies.at(-1)!, time.nowMs);
       if (cluster.print !== null) cluster.trace(`{${history.tag}} at ${port}: ${String(call)}: ${replies.join(' ')}`);

@@ -18,7 +18,7 @@ const DESTROYING: Record<GroupLayout['files'], readonly Ending[]> = {
   none: ['disk', 'power', 'process', 'exit'],
 };
 
-const machineWith = (cluster: Cluster, process: Process): Process[] =>
+export const machineWith = (cluster: Cluster, process: Process): Process[] =>
   cluster.all.filter(({ port }) => port % 10 === process.port % 10);
 
 /** Each returns the processes that a step strikes. */

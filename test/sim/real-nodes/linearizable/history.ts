@@ -5,7 +5,7 @@
  * The keys are a register, a counter, a log and a queue. Each write has a unique value. A job is a transaction that appends
  * its value to the log and to the queue, and an order is one that appends it to the log and publishes it. After the final read, `judge` applies these rules:
  *
- * - lost: the log has each acknowledged value, and each job is in the queue unless a pop may have taken it.
+ * - lost: the log has each acknowledged value, and each job is in the queue unless a pop may have taken it, and could not put it back.
  * - linearizable: the checker accepts the register, the counter, and the length of the log.
  * - shown: a pop returns only jobs that the log has, and a subscriber hears only such orders.
  * - twice: no value is in the log twice, and no job is taken twice.
@@ -111,6 +111,9 @@ export class Call {
 
 /** Whether the bytes of the older write were delayed where no server can prevent it. */
 export type Excuse = (older: Call, newer: Call) => boolean;
+/** Returns those of the missing jobs that these pops, whose outcomes are unknown, do not explain. */
+export type JobExcuse = (missing: readonly Call[], pops: readonly Call[]) => readonly Call[];
+const ANY_POP_MAY_LOSE: JobExcuse = (missing, pops) => missing.slice(pops.length);
 type Step = RegisterOperation & { readonly call: Call };
 
 export class History {
@@ -154,14 +157,14 @@ export class History {
   }
 
   /** Returns one violation for each value that is lost, shown, doubled or late, and for each key that is not linearizable. */
-  judge(finalReplies: readonly Reply[], nowMs: number, isExcused: Excuse): Violation[] {
+  judge(finalReplies: readonly Reply[], nowMs: number, isExcused: Excuse, unexplained = ANY_POP_MAY_LOSE): Violation[] {
     const [register, counter] = finalReplies;
     const [log, queue] = finalReplies.slice(2).map((list) => (list as Reply[]).map((value) => numberIn(value)!));
     this.begin('get', 'the final read', nowMs).end(register, nowMs);
     this.begin('count', 'the final read', nowMs).end(counter, nowMs);
     this.begin('length', 'the final read', nowMs).end(log.length, nowMs);
     const broken = {
-      ...this.checkLists(log, queue),
+      ...this.checkLists(log, queue, unexplained),
       linearizable: [this.registerSteps(), this.growthSteps('counter'), this.growthSteps('log')].flatMap(contradiction),
       late: this.lateWrites(log, isExcused),
     };
@@ -174,18 +177,22 @@ export class History {
     return this.calls.filter((call) => call.key === key);
   }
 
-  private checkLists(log: readonly number[], queue: readonly number[]): Record<'lost' | 'shown' | 'twice', string[]> {
+  private checkLists(
+    log: readonly number[],
+    queue: readonly number[],
+    unexplained: JobExcuse,
+  ): Record<'lost' | 'shown' | 'twice', string[]> {
     const logged = new Set(log);
     const pops = this.callsOf('queue');
     const delivered = [...pops.flatMap(({ seen }) => seen ?? []), ...queue];
     const writes = this.callsOf('log').filter(({ isRead }) => !isRead);
     const lost = writes.filter(({ id, isAcknowledged }) => isAcknowledged && !logged.has(id));
     const missing = writes.filter(({ id, kind }) => kind === 'job' && logged.has(id) && !delivered.includes(id));
-    const unknownPops = pops.filter(({ outcome }) => outcome === 'unknown').length;
+    const unknownPops = pops.filter(({ outcome }) => outcome === 'unknown');
     return {
       lost: [
         ...lost.map((call) => `the log lacks ${String(call)}`),
-        ...missing.slice(unknownPops).map((call) => `nobody gets ${String(call)}`),
+        ...unexplained(missing, unknownPops).map((call) => `nobody gets ${String(call)}`),
       ],
       shown: [
         ...delivered.filter((id) => !logged.has(id)).map((id) => `the queue had ${id}, which the log lacks`),

@@ -11,7 +11,17 @@ import { anyOf, Cluster, type Print, type RealVerdict } from '../cluster';
 import type { GroupLayout, Process } from '../process';
 import { send } from '../script';
 import { Clients, type Way } from './clients';
-import { FAULTS, leavesCopy, MOMENTARY, revive, VICTIMS, type FaultName, type Strike, type Victim } from './faults';
+import {
+  FAULTS,
+  leavesCopy,
+  machineWith,
+  MOMENTARY,
+  revive,
+  VICTIMS,
+  type FaultName,
+  type Strike,
+  type Victim,
+} from './faults';
 import { History } from './history';
 
 export const LINEARIZABLE_PROBES = [
@@ -21,6 +31,7 @@ export const LINEARIZABLE_PROBES = [
   'jobs',
   'orders heard',
   'zones lost',
+  'restarts beside a lost machine',
   'moves done',
   'masters changed',
 ];
@@ -38,6 +49,8 @@ export interface Plan {
   readonly hasReadingProxy: boolean;
   /** The zone of each member of a group. If there are any, the run begins with the loss of a master's zone. */
   readonly zones: readonly string[];
+  /** Whether the run begins with the loss of a machine, and a crash of this member of another one. */
+  readonly crashes: 'master' | 'replica' | null;
   readonly episodes: readonly (readonly Step[])[];
 }
 
@@ -117,6 +130,7 @@ function drawPlan(random: Random): Plan {
     episodes: Array.from({ length: EPISODES }, drawEpisode),
     hasReadingProxy: random.below(4) === 0,
     zones: anyOf(random, [[], [], [], ['a', 'b', 'a'], ['a', 'b', 'b'], ['a', 'b', 'c']]),
+    crashes: anyOf(random, [null, null, 'master', 'replica'] as const),
   };
 }
 
@@ -154,6 +168,7 @@ class Run {
     for (const { port } of cluster.proxies) clients.listen(histories[0], () => port);
     if (plan.way === 'direct name') clients.listen(histories[0], () => cluster.masterOf(1).port + DIRECT_PORT_OFFSET);
     if (plan.zones.length > 0) await this.loseZone();
+    if (plan.crashes !== null && ['everysec', 'always'].includes(plan.files)) await this.crashBesideLoss(plan.crashes);
     for (const steps of plan.episodes) {
       await cluster.runFor(300);
       clients.hurry();
@@ -175,13 +190,40 @@ class Run {
     const lost = [cluster.configs[0], ...cluster.servers.filter((each) => zoneOf(each) === zoneOf(master))];
     cluster.trace(`STEP lose a zone: ${lost.map(({ name }) => name).join(', ')}`);
     cluster.probes.saw('zones lost');
+    this.clients.disturbedMs = Math.min(this.clients.disturbedMs, cluster.time.nowMs);
     for (const each of lost) each.kill('power');
-    const limitMs = cluster.state.settings['down-after-ms'] + FAILOVER_MS_MAX;
+    await this.awaitService('the group does not go on without a zone');
+  }
+
+  /** The process restarts with its files. The group must go on without the machine, which has the master or a replica. */
+  private async crashBesideLoss(role: 'master' | 'replica'): Promise<void> {
+    const { clients, cluster } = this;
+    await cluster.runFor(300);
+    const [master, replica] = [cluster.masterOf(1), anyOf(cluster.random, cluster.membersOf(1, 'replica'))];
+    const [victim, neighbour] = role === 'master' ? [master, replica] : [replica, master];
+    cluster.trace(`STEP lose the machine of ${neighbour.name}, and kill ${victim.name}`);
+    cluster.probes.saw('restarts beside a lost machine');
+    clients.disturbedMs = Math.min(clients.disturbedMs, cluster.time.nowMs);
+    for (const each of machineWith(cluster, neighbour)) each.kill('power');
+    await cluster.runFor(cluster.random.below(1000));
+    victim.kill('process');
+    await cluster.runFor(cluster.random.below(300));
+    victim.start();
+    await cluster.runUntil(() => victim.isReady);
+    await this.awaitService('the group waits for a machine, although its restarted member has all writes');
+  }
+
+  /** Group 1 must acknowledge a write within the time of a failover. Then all are started again. */
+  private async awaitService(complaint: string): Promise<void> {
+    const { cluster } = this;
+    const writtenOffsets = new Map<object, number>();
     const isServing = (): boolean => {
-      const successor = cluster.masterOf(1);
-      return successor !== master && successor.node.gate === null && !successor.node.areWritesPaused;
+      const { isReady, node } = cluster.masterOf(1);
+      if (!isReady || node.gate !== null || node.areWritesPaused) return false;
+      const offset = writtenOffsets.getOrInsert(node, node.quorum?.keys.lastOffset ?? 0);
+      return (node.quorum?.confirmedOffset ?? Infinity) > offset;
     };
-    await cluster.runUntil(isServing, limitMs, 'the group does not go on without a zone');
+    await cluster.runUntil(isServing, cluster.state.settings['down-after-ms'] + FAILOVER_MS_MAX, complaint);
     await this.recover();
   }
 
@@ -199,6 +241,7 @@ class Run {
     if (!leavesCopy(name, strike)) return;
     cluster.trace(`STEP ${name} for ${forMs} ms: ${strike.victims.map((each) => each.name).join(', ')}`);
     cluster.probes.saw(name);
+    if (!/replicas?$/.test(victim)) this.clients.disturbedMs = Math.min(this.clients.disturbedMs, cluster.time.nowMs);
     if (!MOMENTARY.includes(name)) this.faultsEndMs = Math.max(this.faultsEndMs, endMs);
     FAULTS[name].begin(strike);
     this.clients.hurry();
@@ -240,7 +283,8 @@ class Run {
     await cluster.runUntil(() => replies.length > 0, RECOVERY_MS_MAX, 'the final reads get no reply');
     const error = replies.find((reply) => reply instanceof Error);
     demand(error === undefined, 'liveness', () => `a final read gets ${String(error)}`);
-    const [violation] = history.judge(replies, cluster.time.nowMs, (older, newer) => clients.wasDelayed(older, newer));
+    const wasDelayed = clients.wasDelayed.bind(clients);
+    const [violation] = history.judge(replies, cluster.time.nowMs, wasDelayed, clients.unexplainedJobs);
     if (violation !== undefined) throw violation;
   }
 }

@@ -11,7 +11,16 @@ interface Mutant {
 const SILENT_MS = 6000;
 
 function aimed(way: Plan['way'], replicas: number, ...steps: Step[]): Plan {
-  return { way, replicas, files: 'everysec', latencyMs: 3, hasReadingProxy: false, zones: [], episodes: [steps] };
+  return {
+    way,
+    replicas,
+    files: 'everysec',
+    latencyMs: 3,
+    hasReadingProxy: false,
+    zones: [],
+    crashes: null,
+    episodes: [steps],
+  };
 }
 
 export const MUTANTS: Readonly<Partial<Record<Failpoint, Mutant>>> = {
@@ -50,6 +59,16 @@ export const MUTANTS: Readonly<Partial<Record<Failpoint, Mutant>>> = {
   'confirmer-in-same-zone': {
     breaks: /liveness|lost/,
     plan: { ...aimed('proxy', 2), zones: ['a', 'b', 'a'] },
+  },
+  'held-pop-dropped': {
+    breaks: /lost/,
+    plan: aimed('direct name', 1, ...Array<Step>(3).fill(['freeze', 'replica', 2300, 3000])),
+  },
+  'crash-taken-for-power-loss': { breaks: /liveness/, plan: { ...aimed('proxy', 2), crashes: 'master' } },
+  // The master returns first, and its replica has the writes that the power loss has taken.
+  'power-loss-keeps-standing': {
+    breaks: /lost/,
+    plan: aimed('direct name', 1, ['power loss', 'master', 20], ['freeze', 'replica', 9500]),
   },
   // The link returns before a patient client would give up.
   'abandoned-write-kept': {
