@@ -43,6 +43,7 @@ interface Round {
   readonly histories: readonly History[];
   /** For each way, the longest pause of a writer that does not give up. */
   readonly pausesMs: ReadonlyMap<Way, number>;
+  readonly restartMs: number;
   readonly violations: Violation[];
 }
 
@@ -143,7 +144,8 @@ class Stage {
         const patient = writers.filter((each) => each.way === way && each.patienceMs === PATIENT_MS);
         return Math.max(...patient.map(({ writtenMs }) => longestGapMs(writtenMs, startMs, endMs)));
       };
-      return { name, histories, pausesMs: new Map(ways.map((way) => [way, pauseOf(way)])), violations: [] };
+      const pausesMs = new Map(ways.map((way) => [way, pauseOf(way)]));
+      return { name, histories, pausesMs, restartMs: places.restartMs, violations: [] };
     } finally {
       for (const stop of stops) stop();
       await Promise.all(clients.map((client) => client.stop()));
@@ -177,6 +179,7 @@ class Stage {
     const [named] = await this.ask(['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', 'mymaster']);
     return {
       all: machines,
+      restartMs: 0,
       master: withRole('master')[0],
       replicas: withRole('replica'),
       proxy: machines.find(({ host }) => host === (named as string[])[0])!,
@@ -233,11 +236,12 @@ function reportOf(rounds: readonly Round[], checksTimes: boolean): Report {
       .join(', ');
   const lines = rounds.map((round) => {
     const pauses = [...round.pausesMs].map(([way, pauseMs]) => `${milliseconds(pauseMs)} (${way})`);
-    return `${round.name}: ${textOf([round])}; pause ${pauses.join(', ')}`;
+    const restart = round.restartMs === 0 ? '' : `; restart ${milliseconds(round.restartMs)}`;
+    return `${round.name}: ${textOf([round])}; pause ${pauses.join(', ')}${restart}`;
   });
-  const failures = rounds.flatMap(({ name, pausesMs, violations }) => {
+  const failures = rounds.flatMap(({ name, pausesMs, restartMs, violations }) => {
     const { pauseMsMax = Infinity }: Fault = FAULTS[name];
-    const isSlow = checksTimes && Math.max(...pausesMs.values()) > pauseMsMax;
+    const isSlow = checksTimes && Math.max(...pausesMs.values()) > pauseMsMax + restartMs;
     const texts = violations.map(({ message }) => message);
     return [...texts, ...(isSlow ? [`the pause is longer than ${pauseMsMax} ms`] : [])].map(
       (text) => `${name}: ${text}`,

@@ -1,7 +1,7 @@
 /** The faults of the drill `linearizable`, and the clusters that get them. */
 import { readFileSync } from 'node:fs';
 import type { Machine } from '../../harness/machines';
-import { sleep } from '../../harness/until';
+import { sleep, until } from '../../harness/until';
 
 /** The machines with each part at the start of a fault. */
 export interface Places {
@@ -12,6 +12,8 @@ export interface Places {
   readonly proxy: Machine;
   /** Cuts a machine off from the others, but not from the clients. Returns what mends that. */
   readonly isolate: (machine: Machine, from?: readonly Machine[]) => () => void;
+  /** A data node has taken so long to restart. The pause may be that much longer. */
+  restartMs: number;
 }
 
 export interface Fault {
@@ -41,8 +43,6 @@ const DOWN_AFTER_MS = 3000;
 /** This is long enough for a failover, and for writes at the successor. */
 const SILENT_MS = 6000;
 const FAILOVER_MS_MAX = DOWN_AFTER_MS + 2000;
-/** A data node with few keys restarts within this time. */
-const RESTART_MS = 1000;
 
 const master = (places: Places): Machine => places.master;
 const proxy = (places: Places): Machine => places.proxy;
@@ -192,6 +192,8 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
 /** The other machines hear nothing more, as after a loss of power. Clients see their connections end. */
 function lose(machines: readonly Machine[], { all, isolate }: Places): () => void {
   const others = all.filter((each) => !machines.includes(each));
+  // The cuts take a second, and the machines must go silent at the same moment.
+  for (const pid of machines.flatMap(({ pids }) => pids)) process.kill(pid, 'SIGSTOP');
   const mends = [...machines.map((each) => isolate(each, others)), ...machines.map(crash)];
   return () => mends.forEach((mend) => mend());
 }
@@ -212,11 +214,15 @@ function killedBesideLoss(lost: Fault['victim'], killed: Fault['victim']): Fault
     async begin(victim, places) {
       const mend = lose([victim], places);
       await sleep(500);
+      const starts = (): number => killed(places).dataLogs[0].split('Waiting for the config servers').length;
+      const [before, killedMs] = [starts(), performance.now()];
       signal(killed(places), 'cache-server', 'SIGKILL');
+      await until('the data node restarts', () => starts() > before);
+      places.restartMs = performance.now() - killedMs;
       return mend;
     },
-    forMs: 12_000,
-    pauseMsMax: RESTART_MS + FAILOVER_MS_MAX,
+    forMs: 8000,
+    pauseMsMax: FAILOVER_MS_MAX,
   };
 }
 
