@@ -21,7 +21,7 @@ import { commands, type CommandArguments, replyName, type CommandSpec } from '..
 import type { Connection, ConnectionHandler, Flushable } from '../../net';
 import { ReplicaFeed } from '../../parts/replication';
 import { BatchedCommand, COMMAND, CommandParser, NEED_MORE, ReplyWriter, type ReceivedCommand } from '../../resp';
-import { UNREAD_BYTES_MAX, type Subscriptions, type Tracker } from '../../parts/sessions';
+import { UNREAD_BYTES_MAX, WAITED_MS_MIN, type Subscriptions, type Tracker } from '../../parts/sessions';
 import type { Database } from '../../storage';
 import { clientListLine } from './client-list';
 import type { Numbering } from './replication/marks';
@@ -234,7 +234,9 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   private get isBackedUp(): boolean {
     const bytes = this.out.length + this.connection.unsentBytes;
     if (bytes <= UNREAD_BYTES_MAX || !this.mayDefer || this.feed !== null || this.subscriptions !== null) return false;
-    if (this.isLink || this.heldBytes > UNREAD_BYTES_MAX) return true;
+    // A proxy must still be heard while replies are held, because it says whose takes must be put back.
+    if (this.isLink) return bytes - this.heldBytes > UNREAD_BYTES_MAX;
+    if (this.heldBytes > UNREAD_BYTES_MAX) return true;
     return bytes > UNREAD_BYTES_MAX + this.backedUpInputBytes && !closesSlowReaders(this.node.settings);
   }
 
@@ -637,15 +639,20 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     if (!this.isAtDirectPort) return false;
     if (!this.hasInputEnded) this.node.heldTakes.clientLeft(this);
     this.hasInputEnded = true;
-    if (this.deferral === null) this.closeWhenAnswered();
+    if (this.deferral === null || this.hasGivenUp) this.closeWhenAnswered();
     return true;
+  }
+
+  /** Whether a client that leaves now has waited for held replies. It may then have sent newer writes elsewhere. */
+  private get hasGivenUp(): boolean {
+    const waitedMs = this.node.world.clock.monotonicMs() - this.lastActiveMs;
+    return this.deferral === 'replies' && this.heldBytes > 0 && waitedMs >= WAITED_MS_MIN;
   }
 
   /** The commands that a client has sent before it left would have run without a deferral. A proxy asks about its own. */
   private runDeferred(): void {
     if (this.deferral === null || this.isLink || this.routedVersion !== null) return;
-    // This client has given up, and may have sent newer writes elsewhere.
-    if (this.deferral === 'replies' && this.heldBytes > 0) return;
+    if (this.hasGivenUp) return;
     this.mayDefer = false;
     this.replyMode = REPLY_OFF;
     this.proceed();

@@ -25,8 +25,16 @@ export interface PutBack {
   readonly messages: readonly Uint8Array[];
 }
 
-/** Returns what undoes a command with this reply; null if it has popped nothing. */
-export function putBackOf({ id, name }: CommandSpec, args: CommandArguments, reply: Uint8Array): PutBack | null {
+/**
+ * Returns what undoes a command with this reply; null if it has popped nothing.
+ * @param isRemoved whether a client has removed this member of a set or a sorted set since
+ */
+export function putBackOf(
+  { id, name }: CommandSpec,
+  args: CommandArguments,
+  reply: Uint8Array,
+  isRemoved: (member: Uint8Array) => boolean = () => false,
+): PutBack | null {
   if (!IS_POP[id]) return null;
   const leaves = leavesOf(reply);
   // A command that takes several keys names the one that it has used.
@@ -37,7 +45,10 @@ export function putBackOf({ id, name }: CommandSpec, args: CommandArguments, rep
   const values: Uint8Array[] = [];
   // In reverse order, a score comes before its member.
   const encode = (): void => void messages.push(encodeCommand([...head, ...values.splice(0).reverse()]));
-  for (const value of leaves) if (values.push(value) === WORDS_MAX) encode();
+  for (const value of leaves) {
+    const element = head[0] === 'ZADD' ? [value, leaves.next().value!] : [value];
+    if (!isRemoved(value) && values.push(...element) === WORDS_MAX) encode();
+  }
   if (values.length > 0) encode();
   return messages.length === 0 ? null : { key, messages: messages.reverse() };
 }

@@ -122,7 +122,12 @@ describe.each(Object.entries(WAYS))('%s', (_, portOf) => {
     play(async (stage) => {
       const expiry = stage.masterOf(1).wallClock.nowMs + 3_600_000;
       const keys = ['list', 'zset', 'set', 'token', 'hash'].map((key) => `{t}${key}`);
-      const fill = [...FILL, 'SET {t}token secret', 'HSET {t}hash a 1 b 2', 'JSON.SET {t}json $ {"a":[1,{"b":2},3]}'];
+      const fill = [
+        ...FILL,
+        'SET {t}token secret',
+        'HSET {t}hash a 1 b 2',
+        'JSON.SET {t}json $ {"a":[1,{"b":2},3],"q:1":[4]}',
+      ];
       await stage.viaProxy(
         ...fill,
         ...keys.map((key) => `PEXPIREAT ${key} ${expiry}`),
@@ -138,6 +143,10 @@ describe.each(Object.entries(WAYS))('%s', (_, portOf) => {
         'HGETDEL {t}hash FIELDS 3 b none a',
         'JSON.ARRPOP {t}json $.a',
         'JSON.ARRPOP {t}json .a 0',
+        ...[1, -2, 9, -9].map((index) => `JSON.ARRPOP {t}json $.a ${index}`),
+        `JSON.ARRPOP {t}json '$["q:1"]'`,
+        'LPOP {t}list\r\nPING',
+        'WATCH {t}list\r\nMULTI\r\nLPOP {t}list\r\nEXEC',
         'RPOP {t}list\r\nRPOP {t}list\r\nGET {t}token\r\nSPOP {t}set 3',
         'MULTI\r\nLPOP {t}list\r\nLLEN {t}list\r\nLPOP {t}list 5\r\nGETDEL {t}token\r\nEXEC',
         `EVAL "return {redis.call('RPOP', KEYS[1]), redis.call('ZPOPMIN', KEYS[2])}" 2 {t}list {t}zset`,
@@ -159,11 +168,18 @@ describe.each(Object.entries(WAYS))('%s', (_, portOf) => {
     ['GETDEL {t}token', 'DEL {t}token', 'GET {t}token', null],
     ['GETDEL {t}token', 'SET {t}token new', 'GET {t}token', 'new'],
     ['HGETDEL {t}hash FIELDS 2 a b', 'HDEL {t}hash a', 'HKEYS {t}hash', ['b']],
+    ['GETDEL {t}token', 'SET {t}token new\r\nGETDEL {t}token', 'GET {t}token', null],
+    ['GETDEL {t}token', 'SET {t}token new PX 10', 'GET {t}token', null],
+    ['HGETDEL {t}hash FIELDS 1 a', 'HSET {t}hash a new\r\nHGETDEL {t}hash FIELDS 1 a', 'HKEYS {t}hash', ['b']],
+    ['JSON.ARRPOP {t}json', 'JSON.SET {t}json $ [7]', 'JSON.GET {t}json', '[7]'],
+    ['ZPOPMIN {t}zset 2', 'ZREM {t}zset a', 'ZRANGE {t}zset 0 -1', ['b', 'c']],
+    ['LPOP {t}list', 'EXPIRE {t}list 0', READ[0], []],
+    ['LPOP {t}list', 'LTRIM {t}list 0 99', READ[0], ['a', 'b', 'c', 'd']],
     ['LPOP {t}list', 'FLUSHALL', READ[0], []],
     ['LPOP {t}list', 'DEL {t}other', READ[0], ['a', 'b', 'c', 'd']],
   ])('%s does not undo a later %s', (take, later, read, expected) =>
     play(async (stage) => {
-      await stage.viaProxy(FILL[0], 'SET {t}token old', 'HSET {t}hash a 1 b 2');
+      await stage.viaProxy(...FILL, 'SET {t}token old', 'HSET {t}hash a 1 b 2', 'JSON.SET {t}json $ [0,1]');
       await giveUp(stage, take, later);
       expect(await stage.viaProxy(read)).toEqual([expected]);
     }),

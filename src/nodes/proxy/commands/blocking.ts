@@ -124,8 +124,7 @@ class BlockedCommand implements BlockingTask {
 
   abandon(): void {
     const { link } = this;
-    const end = link?.nextPlace?.number;
-    if (end !== undefined && IS_POP[this.spec.id]) link!.request(['SLOTCACHE', 'PUTBACK', 0, end]);
+    if (IS_POP[this.spec.id]) link?.putBack();
     link?.finish();
     afterAwake(this.node.world.timers, ABANDONED_MS_MAX, () => link?.close());
   }

@@ -194,7 +194,9 @@ export class Transaction {
     session.beginTask();
     link.begin(database);
     for (const message of [MULTI, ...part.prepare(link)]) link.request(message, (answer) => part.noteCause(answer));
+    node.pinned.executing.set(session, link);
     node.retries.write(link, EXEC, (result, absentIn) => {
+      node.pinned.executing.delete(session);
       node.pinned.release(link);
       const isAbsent = absentIn !== null && !part.steps.some(({ spec, args }) => mayPublish(node, spec, args));
       this.endTask(part, isAbsent || (node.isFollower && part.isRefusal(result)) ? null : result);

@@ -69,7 +69,9 @@ export class Delays {
   /** The input of this client has ended. */
   clientLeft(session: Session, isClosed: boolean): void {
     const { lastSpec, owed, presence } = session;
-    if (owed === 0 || (owed === 1 && !mayWrite(lastSpec!)) || isFailpointOn('abandoned-write-resent')) return;
+    if (presence.hasWaited) this.node.pinned.executing.get(session)?.putBack();
+    const isOneRead = hasOnlyOneCommand(session) && lastSpec!.firstKey > 0 && !mayWrite(lastSpec!);
+    if (owed === 0 || isOneRead || isFailpointOn('abandoned-write-resent')) return;
     // A closed session forgets its commands, so they cannot be looked for later.
     if ((presence.hasWaited || isClosed) && !isFailpointOn('abandoned-write-kept')) this.noteAbandoned(session);
     else this.node.world.timers.after(LATE_MS, () => session.owed > 0 && this.noteAbandoned(session));

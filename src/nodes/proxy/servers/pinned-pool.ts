@@ -108,6 +108,12 @@ export class PinnedLink extends SideLink {
     if (!this.isWithheld) super.flush();
   }
 
+  /** Asks a cache-server to put back what it has taken for the client, as far as the replies have not left. */
+  putBack(): void {
+    const end = this.nextPlace?.number;
+    if (end !== undefined) this.request(['SLOTCACHE', 'PUTBACK', 0, end]);
+  }
+
   /** Passes on what has waited for a lease, if it may. */
   release(): void {
     this.link.release();
@@ -152,6 +158,9 @@ interface ServerPool {
 
 export class PinnedPool {
   private readonly servers = new Map<string, ServerPool>();
+
+  /** The links on which the transactions of clients with a WATCH are running. */
+  readonly executing = new Map<Session, PinnedLink>();
 
   constructor(private readonly node: ProxyNode) {}
 

@@ -22,6 +22,8 @@ export class Standing {
   keptRunId = '';
   /** The process that the note names; '' if there is no note. */
   private notedRunId = '';
+  /** The note is younger than this base, unless older files were copied back beside it. */
+  private notedBase = '';
   private retryAtMs = -Infinity;
 
   constructor(private readonly node: Pick<DataNode, 'persistence' | 'runId' | 'settings' | 'world'>) {}
@@ -37,7 +39,9 @@ export class Standing {
     this.withFile((path) => {
       if (!persistence.directoryLock.isHeld || files.size(path) === null) return;
       const [, boot, writtenMs, runId] = /^(\S+) (\d+) (\w+)\n$/.exec(readWhole(files, path).toString()) ?? [];
-      const isCopy = Math.abs((files.touchedMs(path) ?? Number(writtenMs)) - Number(writtenMs)) > WRITING_MS_MAX;
+      const touchedMs = files.touchedMs(path) ?? Number(writtenMs);
+      const isCopy =
+        Math.abs(touchedMs - Number(writtenMs)) > WRITING_MS_MAX || (files.touchedMs(this.base) ?? 0) > touchedMs;
       const isSameBoot = boot === files.bootId?.() || isFailpointOn('power-loss-keeps-standing');
       if (runId !== undefined && isSameBoot && !isCopy && persistence.wasLogWhole && this.writesFirst)
         this.keptRunId = this.notedRunId = runId;
@@ -49,13 +53,16 @@ export class Standing {
   review(isAtWork: boolean): void {
     const { runId, world } = this.node;
     if (!this.writesFirst) return this.withdraw();
-    if (!isAtWork || this.notedRunId === runId || world.clock.monotonicMs() < this.retryAtMs) return;
+    const { base } = this;
+    const isCurrent = this.notedRunId === runId && this.notedBase === base;
+    if (!isAtWork || isCurrent || world.clock.monotonicMs() < this.retryAtMs) return;
     const boot = world.files.bootId?.() ?? '';
     this.retryAtMs = boot === '' ? Infinity : world.clock.monotonicMs() + RETRY_MS;
     if (boot === '' || isFailpointOn('crash-taken-for-power-loss')) return;
     this.withFile((path) => {
       replaceFile(world.files, path, `${boot} ${world.clock.wallMs()} ${runId}\n`, { syncs: false });
       this.notedRunId = runId;
+      this.notedBase = base;
       this.retryAtMs = -Infinity;
     });
   }
@@ -66,6 +73,11 @@ export class Standing {
     if (!this.isNoted) return;
     this.notedRunId = '';
     this.withFile((path) => this.node.world.files.remove(path));
+  }
+
+  private get base(): string {
+    const { directory, state } = this.node.persistence.appendOnly;
+    return (state === 'on' && directory.parts.at(0)?.path) || '';
   }
 
   private get writesFirst(): boolean {

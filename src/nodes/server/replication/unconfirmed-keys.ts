@@ -88,6 +88,13 @@ export class UnconfirmedKeys {
     }
   }
 
+  /** Whether this very key is known to have a write after this offset. */
+  isWrittenAfter(key: Uint8Array, offset: number): boolean {
+    const hash = this.keyspace.hash.of(key, 0, key.length);
+    const at = 2 * (hash & (ENTRIES - 1));
+    return this.entries[at] === hash && this.entries[at + 1] > offset;
+  }
+
   private offsetOfKeys(spec: CommandSpec, args: CommandArguments): number {
     const count = findKeys(spec, args, this.positions);
     let offset = 0;

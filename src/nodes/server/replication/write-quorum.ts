@@ -24,7 +24,7 @@
  */
 import Denque from 'denque';
 import { assert, AwakeClock } from '../../../base';
-import { FLAG_READONLY, type CommandArguments, type CommandSpec } from '../../../commands';
+import { commands, FLAG_READONLY, type CommandArguments, type CommandSpec } from '../../../commands';
 import type { Feeds } from '../../../parts/replication';
 import type { Flushable } from '../../../net';
 import type { DataNode } from '../data-node';
@@ -34,6 +34,12 @@ import { UnconfirmedKeys } from './unconfirmed-keys';
 
 /** How often the clock is read while replies wait, so that a pause of this process is not blamed on the replicas. */
 const CHECK_MS = 100;
+/** Replies that were just released get this long to leave the memory, and commands that wait for that are tried so often. */
+const DRAIN_MS = { max: 1000, step: 5 };
+/** By the id of a command: whether it is a write with a short reply. */
+const IS_BRIEF = commands.all.map(
+  ({ firstKey, flags, name }) => (flags & FLAG_READONLY) === 0 && firstKey > 0 && !/GET|POP|MOVE|CLAIM|READ/.test(name),
+);
 
 /** The writes of one turn: the stream offset at its end. */
 interface WrittenTurn {
@@ -88,6 +94,7 @@ export class WriteQuorum implements Flushable {
   private requestedOffset = 0;
   private failure: Failure | null = null;
   private isAnyDelayed = false;
+  private drainsUntilMs = -Infinity;
   private readonly clock: AwakeClock;
   private cancelTimer: (() => void) | null = null;
 
@@ -161,9 +168,16 @@ export class WriteQuorum implements Flushable {
 
   /** Is asked while the clients take too much memory. Whether a command must wait, because a reply of any length would be held. */
   delays(session: Session, spec: CommandSpec, args?: CommandArguments): boolean {
-    if (!this.isHolding || !session.isApplication || session.isReplica || args === undefined) return false;
-    const isWrite = (spec.flags & FLAG_READONLY) === 0 && spec.firstKey > 0;
-    if (isWrite || (session.heldBytes === 0 && this.keys.offsetOf(spec, args) <= this.confirmedOffset)) return false;
+    if (!session.isApplication || session.isReplica || args === undefined || IS_BRIEF[spec.id]) return false;
+    const { clock, timers } = this.node.world;
+    const isValue = spec.firstKey > 0;
+    if (isValue && clock.monotonicMs() < this.drainsUntilMs) {
+      timers.after(DRAIN_MS.step, () => this.resumeDelayed());
+      return (this.isAnyDelayed = true);
+    }
+    if (!this.isHolding) return false;
+    const isHeld = session.heldBytes > 0 || (isValue && spec.isWrite);
+    if (!isHeld && this.keys.offsetOf(spec, args) <= this.confirmedOffset) return false;
     return (this.isAnyDelayed = true);
   }
 
@@ -199,12 +213,18 @@ export class WriteQuorum implements Flushable {
       if (held.release(offset)) this.node.turn.join(session);
       if (!held.isEmpty) holdingSessions.push(session);
     }
+    if (this.isAnyDelayed) {
+      const nowMs = this.node.world.clock.monotonicMs();
+      // The pause between two such periods lets commands run if the memory is full for another reason.
+      if (nowMs > this.drainsUntilMs + DRAIN_MS.max) this.drainsUntilMs = nowMs + DRAIN_MS.max;
+    }
     this.resumeDelayed();
   }
 
   private resumeDelayed(): void {
-    if (this.isAnyDelayed) this.node.pauses.resumeAll();
+    if (!this.isAnyDelayed) return;
     this.isAnyDelayed = false;
+    this.node.pauses.resumeAll();
   }
 
   // ── at the end of a turn ─────────────────────────────────────────────────────────────────────────────────────

@@ -20,8 +20,8 @@ import type { DataNode } from '../data-node';
 import type { NodeCall, NodeHandler } from '../node-call';
 import { SUPERUSER } from '../replay';
 import { Session } from '../session';
-import { DELETES, LaterDeletions } from './later-deletions';
-import { IS_TAKE, sourceOf, undoingOf, wordAt, type Take } from './takes';
+import { LaterDeletions, mayDelete } from './later-deletions';
+import { IS_TAKE, presentFieldsOf, sourceOf, undoingOf, wordAt, type Take } from './takes';
 
 const AGAIN_MS = 25;
 const PUT_BACK = ascii('-ERR the reply could not be sent in time, so what the command had taken was put back\r\n');
@@ -58,11 +58,7 @@ interface Undoing {
 /** Adds the bookkeeping to the handler of a command that takes or deletes. */
 export function notingTakes(id: number, handler: NodeHandler): NodeHandler {
   if (IS_TAKE[id]) return (call) => call.node.heldTakes.runTake(handler, call);
-  if (!DELETES.test(commands.all[id].name)) return handler;
-  return (call) => {
-    call.node.heldTakes.noteDeletion(call);
-    handler(call);
-  };
+  return mayDelete(commands.all[id].name) ? (call) => call.node.heldTakes.runDeletion(handler, call) : handler;
 }
 
 export class HeldTakes {
@@ -93,6 +89,8 @@ export class HeldTakes {
     if (source === null) return handler(call);
     const { changes } = node;
     const start = session.repliedBytes;
+    if (source.fieldExpiries !== null && this.mayReturn())
+      this.deletions.noteFields(database.index, wordAt(args, 1), presentFieldsOf(call), node.journal.offset);
     handler(call);
     if (node.changes === changes) return;
     const copy = call.isInScript ? reply.out.take() : null;
@@ -126,10 +124,10 @@ export class HeldTakes {
     takes.push({ takes: open!, number, offset, arrivedMs: lastActiveMs, notedStart: start, start, end });
   }
 
-  noteDeletion(call: NodeCall): void {
-    if (!this.mayReturn()) return;
+  runDeletion(handler: NodeHandler, call: NodeCall): void {
+    if (call.session === this.runner || !this.mayReturn()) return handler(call);
     this.forgetDeletions();
-    this.deletions.note(call, this.node.journal.offset);
+    this.deletions.run(handler, call, this.node.journal.offset);
   }
 
   private forgetDeletions(): void {
@@ -212,18 +210,22 @@ export class HeldTakes {
     const session = (this.runner ??= runnerOf(node));
     const key = wordAt(take.args, take.source.keyAt);
     const isDeleted = (field?: Uint8Array): boolean => deletions.has(offset, take.database, key, field);
-    if (isDeleted()) return true;
+    // A newer value may have expired, or may have been taken too.
+    if (isDeleted() || (take.spec.name === 'GETDEL' && node.quorum?.keys.isWrittenAfter(key, offset) === true))
+      return true;
     session.database = node.keyspace.database(take.database);
     const gate = node.moves?.exporter?.isSealDue === true ? null : node.slotGate;
     if (gate?.holds(session, take.spec, take.args) === true) return false;
     const misplacement = gate?.hasObstacle === true ? gate.reasonAgainst(session, take.spec, take.args) : null;
     if (misplacement !== null) this.reportLoss(misplacement);
     else
-      for (const message of undoingOf(take, reply, session.database, node.keyspace.nowMs, isDeleted)) this.run(message);
+      for (const tries of undoingOf(take, reply, session.database, node.keyspace.nowMs, isDeleted))
+        if (!tries.some((message) => this.run(message))) this.reportLoss(session.reply.lastError);
     return true;
   }
 
-  private run(message: Uint8Array): void {
+  /** Returns whether the command has succeeded. */
+  private run(message: Uint8Array): boolean {
     const session = this.runner!;
     const args = new CommandParser(STREAM_LIMITS);
     args.feed(message, 0, message.length);
@@ -231,7 +233,7 @@ export class HeldTakes {
     const { errors } = session.reply;
     this.node.dispatch.executeNested(session, resolve(commands, args)!, args);
     this.node.discardedReplies.clear();
-    if (session.reply.errors !== errors) this.reportLoss(session.reply.lastError);
+    return session.reply.errors === errors;
   }
 
   private reportLoss(reason: string): void {

@@ -2,26 +2,49 @@
  * LaterDeletions: what clients have deleted while a take could still be put back (held-takes.ts).
  *
  * A DEL finds nothing if a take has just removed its key. Its client still relies on that key being gone, as when it
- * revokes a token or empties a queue. So such a take is not put back. The same holds for HDEL and for a flush.
+ * revokes a token or empties a queue. So such a take is not put back. The same holds for a flush, for a field, a member or
+ * a JSON path that is removed or replaced, and for any other command that ends the key, such as EXPIRE 0.
  */
 import { asBuffer } from '../../../base';
-import type { NodeCall } from '../node-call';
+import type { NodeCall, NodeHandler } from '../node-call';
 import { wordAt, wordsOf } from './takes';
 
-export const DELETES = /^(?:DEL|UNLINK|HDEL|FLUSHDB|FLUSHALL|SWAPDB)$/;
+const OF_ELEMENTS = /^(?:HDEL|[SZ]REM)$/;
+const OF_PATH = /^JSON\.(?:SET|DEL|FORGET|CLEAR)$/;
+/** These count only if they delete their first key. */
+const MAY_END_KEY = /^(?:P?EXPIRE(?:AT)?|LTRIM|LREM|ZREMRANGEBY\w+|RENAME(?:NX)?|MOVE)$/;
+const OF_KEYS = /^(?:DEL|UNLINK|FLUSHDB|FLUSHALL|SWAPDB)$/;
 const ALL = '';
+
+export function mayDelete(name: string): boolean {
+  return [OF_ELEMENTS, OF_PATH, MAY_END_KEY, OF_KEYS].some((pattern) => pattern.test(name));
+}
 
 export class LaterDeletions {
   /** The offset of the stream at each deletion, in ascending order. */
   private readonly offsets = new Map<string, number>();
 
-  /** Must be called before one of DELETES runs. */
-  note({ args, database: { index }, spec: { name } }: NodeCall, offset: number): void {
-    if (name === 'FLUSHDB') this.add(nameOf(index), offset);
+  /** Runs a command that `mayDelete`. */
+  run(handler: NodeHandler, call: NodeCall, offset: number): void {
+    const { args, database, spec } = call;
+    const [{ index }, { name }] = [database, spec];
+    const add = (...words: Uint8Array[]): void => this.add(nameOf(index, ...words), offset);
+    const mayEnd = MAY_END_KEY.test(name) && database.peek(call.arg(1)) !== 0;
+    if (name === 'FLUSHDB') add();
     else if (name === 'FLUSHALL' || name === 'SWAPDB') this.add(ALL, offset);
-    else if (name === 'HDEL')
-      for (const field of wordsOf(args, 2)) this.add(nameOf(index, wordAt(args, 1), field), offset);
-    else for (const key of wordsOf(args, 1)) this.add(nameOf(index, key), offset);
+    else if (OF_KEYS.test(name)) for (const key of wordsOf(args, 1)) add(key);
+    else if (OF_ELEMENTS.test(name)) for (const element of wordsOf(args, 2)) add(wordAt(args, 1), element);
+    else if (OF_PATH.test(name)) {
+      const isRoot = args.argc === 2 || call.is(2, '$') || call.is(2, '.');
+      add(...wordsOf(args, 1).slice(0, isRoot ? 1 : 2));
+    }
+    handler(call);
+    if (mayEnd && database.peek(call.arg(1)) === 0) add(wordAt(args, 1));
+  }
+
+  /** A later HGETDEL has taken these fields, so they have had newer values. */
+  noteFields(database: number, key: Uint8Array, fields: readonly Uint8Array[], offset: number): void {
+    for (const field of fields) this.add(nameOf(database, key, field), offset);
   }
 
   /** Whether the key, or the field if one is given, was deleted at this offset or later. */

@@ -15,9 +15,10 @@ import type { NodeCall } from '../node-call';
 export const IS_TAKE = commands.all.map(({ id, name }) => IS_POP[id] || /^(?:H?GETDEL|JSON\.ARRPOP)$/.test(name));
 
 /** The position of the first field in HGETDEL. */
-export const FIRST_FIELD = 4;
-/** A path without these signs finds at most one array. */
+const FIRST_FIELD = 4;
+/** A path without these signs outside its quoted names finds at most one array. */
 const SEVERAL_PLACES = /[*?,:]|\.\./;
+const QUOTED = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/g;
 const keyPositions = new KeyPositions();
 
 /** What a take is about to use. */
@@ -54,9 +55,14 @@ export function sourceOf(call: NodeCall): Source | null {
   return null;
 }
 
+/** The fields that HGETDEL is about to find. `sourceOf` has opened its hash. */
+export function presentFieldsOf({ args, hash }: NodeCall): Uint8Array[] {
+  return wordsOf(args, FIRST_FIELD).filter((field) => hash.has(new Bytes(field)));
+}
+
 /**
- * Returns the encoded commands that undo a take now.
- * @param isDeleted whether a client has deleted this field since
+ * Returns the steps that undo a take now. Each is a list of encoded commands, which are tried until one succeeds.
+ * @param isDeleted whether a client has deleted this field, member or path since
  */
 export function undoingOf(
   take: Take,
@@ -64,15 +70,15 @@ export function undoingOf(
   database: Database,
   nowMs: number,
   isDeleted: (field: Uint8Array) => boolean,
-): Uint8Array[] {
+): Uint8Array[][] {
   const { args, source, spec } = take;
   const { expiryAtMs, keyAt } = source;
   const key = wordAt(args, keyAt);
-  const messages = IS_POP[spec.id]
-    ? (putBackOf(spec, args, reply)?.messages ?? [])
-    : valueCommands(take, key, reply, nowMs, isDeleted).map((words) => encodeCommand(words));
-  if (expiryAtMs === NO_EXPIRY || database.peek(new Bytes(key)) !== 0) return [...messages];
-  return expiryAtMs < nowMs ? [] : [...messages, encodeCommand(['PEXPIREAT', key, expiryAtMs])];
+  const steps = IS_POP[spec.id]
+    ? (putBackOf(spec, args, reply, isDeleted)?.messages ?? []).map((message) => [message])
+    : valueCommands(take, key, reply, nowMs, isDeleted).map((tries) => tries.map((words) => encodeCommand(words)));
+  if (expiryAtMs === NO_EXPIRY || database.peek(new Bytes(key)) !== 0) return steps;
+  return expiryAtMs < nowMs ? [] : [...steps, [encodeCommand(['PEXPIREAT', key, expiryAtMs])]];
 }
 
 function valueCommands(
@@ -81,18 +87,23 @@ function valueCommands(
   reply: Uint8Array,
   nowMs: number,
   isDeleted: (field: Uint8Array) => boolean,
-): CommandArgument[][] {
+): CommandArgument[][][] {
   const values = [decodeReply(reply, 0, reply.length, { binary: true })].flat() as (Uint8Array | null)[];
-  if (spec.name === 'GETDEL') return [['SET', key, values[0]!, 'NX']];
+  if (spec.name === 'GETDEL') return [[['SET', key, values[0]!, 'NX']]];
   if (spec.name === 'HGETDEL')
     return wordsOf(args, FIRST_FIELD).flatMap((field, i) => {
       const atMs = source.fieldExpiries![i];
       if (values[i] === null || isDeleted(field) || (atMs !== NO_EXPIRY && atMs < nowMs)) return [];
-      return [['HSETEX', key, 'FNX', ...(atMs === NO_EXPIRY ? [] : ['PXAT', atMs]), 'FIELDS', 1, field, values[i]]];
+      return [[['HSETEX', key, 'FNX', ...(atMs === NO_EXPIRY ? [] : ['PXAT', atMs]), 'FIELDS', 1, field, values[i]]]];
     });
   const [path = '$', index = '-1'] = wordsOf(args, 2).map((word) => Buffer.from(word).toString());
-  if (SEVERAL_PLACES.test(path) || values[0] === null) return [];
-  return [index === '0' ? ['JSON.ARRINSERT', key, path, 0, values[0]] : ['JSON.ARRAPPEND', key, path, values[0]]];
+  const [value] = values;
+  if (SEVERAL_PLACES.test(path.replace(QUOTED, '')) || value === null || isDeleted(Buffer.from(path))) return [];
+  const at = Number(index);
+  const append = ['JSON.ARRAPPEND', key, path, value];
+  const insertAt = (place: number): CommandArgument[] => ['JSON.ARRINSERT', key, path, place, value];
+  // An index beyond an end of the array has taken the element at that end.
+  return [at === -1 ? [append] : at < 0 ? [insertAt(at + 1), insertAt(0)] : [insertAt(at), append]];
 }
 
 export function wordAt({ buffer, ends, starts }: CommandArguments, position: number): Uint8Array {
