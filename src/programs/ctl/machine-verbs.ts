@@ -164,7 +164,7 @@ async function untilEmpty(context: VerbContext, host: string): Promise<void> {
       if (isEmpty(row)) return;
       if (row.state !== 'draining') refuse(`${host} is ${row.state} now`);
       const { id = '', problem = '' } = (await context.control.read('STATUS')).problems.at(0) ?? {};
-      sayProgress(`waiting: ${row.groups.length} data nodes are left. ${problem && `${id}: ${problem}`}`);
+      sayProgress(`waiting: ${row.groups.length} data nodes are left. ${id && `${id}: `}${problem}`);
     } catch (error) {
       // The leader may be the config server that leaves.
       if (!isRefusal(error, 'unreachable')) throw error;

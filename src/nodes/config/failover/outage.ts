@@ -40,7 +40,9 @@ export function outageOf(
       best.generation < 0
         ? 'all keys of the group'
         : periodText(lacksSinceMs(state, best), state.failovers.get(group)?.beganAtMs);
-    const problem = `${id} has returned without its data, and no other member has its last writes. Promoting ${best.memberId} would lose ${loss}. Start ${id} with its disk, or accept the loss with 'slotcache ${words}'.`;
+    const absent = copies.absent.map((member) => member.id).join(' and ');
+    const first = absent === '' ? '' : ` Otherwise start ${absent} first, which may have most of them.`;
+    const problem = `${id} has returned without its data, and no other member has its last writes. Promoting ${best.memberId} would lose ${loss}. Start ${id} with its disk.${first} Or accept the loss with 'slotcache ${words}'.`;
     return { awaited, command: `slotcache ${words}`, problem };
   }
   const isLoading = (id: string): boolean =>

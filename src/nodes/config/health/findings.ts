@@ -24,7 +24,7 @@ import { zoneFindings } from './zone-findings';
 
 const DATA_NODE_LOGIN = { password: 'server-password', tls: 'tls-servers' };
 const OUTAGE_REMEDIES: Readonly<Record<string, string>> = {
-  'no-master': 'Start the missing members.',
+  'no-master': 'Start the members that have the data.',
   'no-quorum': 'Start them, or check their masterauth and network.',
 };
 

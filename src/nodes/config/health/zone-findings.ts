@@ -57,14 +57,14 @@ function majorityRisk(state: ConfigState, { voters }: ClusterStatus, zone: strin
   if (inside.length === 0 || 2 * inside.length < voters.length) return null;
   const cause = `it has ${inside.length} of ${voters.length} config servers, so no master could be replaced`;
   const where = zoneCount < ZONES_MIN ? 'a third zone' : 'another zone';
-  const { address, id } = inside.at(-1)!;
+  const remove = `run 'slotcache configs remove ${inside.at(-1)!.id}'`;
   if (state.machines !== undefined)
     return [
       cause,
-      `Have a machine without a config server in ${where}, and run 'slotcache machines drain ${hostOf(address)}'.`,
+      `If ${where} has no machine without a config server, add one. Then ${remove}, so that it starts one.`,
     ];
   if (voters.length < ZONES_MIN) return [cause, 'Run three config servers, in three zones.'];
-  return [cause, `Let a new config server join in ${where}, and run 'slotcache configs remove ${id}'.`];
+  return [cause, `Let a new config server join in ${where}, and ${remove}.`];
 }
 
 function groupRisk(state: ConfigState, status: ClusterStatus, zone: string): Risk | null {

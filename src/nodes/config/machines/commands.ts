@@ -94,7 +94,7 @@ function describeMachine(state: ConfigState, status: ClusterStatus, host: string
     obstacle: obstacle ?? '',
     ...(stop?.host === host && { reserved: 'yes' }),
     release: report?.version ?? '',
-    zone: report?.zone ?? '',
+    zone: report?.zone ?? recordedZoneOf(state, host),
     'data-bytes': report?.dataBytes ?? null,
     'planned-bytes': entry?.dataBytes || null,
   };
@@ -128,4 +128,10 @@ function whyProxiesNeed({ machines }: ConfigState, proxyHosts: ReadonlySet<strin
   if (proxyHosts.size === 1) return 'it has the only proxy that works';
   const lacking = machines?.find((machine) => machine.state === 'active' && !proxyHosts.has(machine.host));
   return lacking === undefined ? null : `the proxy of ${lacking.host} does not work; mend or remove that machine`;
+}
+
+/** A machine that is down makes no report, but the state still has the zone of its nodes. */
+function recordedZoneOf({ configs, proxies, view }: ConfigState, host: string): string {
+  const members = view.groups.flatMap((group) => group.members.map(({ id, zone }) => ({ address: id, zone })));
+  return [...members, ...configs, ...proxies.values()].find(({ address }) => hostOf(address) === host)?.zone ?? '';
 }
