@@ -8,6 +8,10 @@
 #   redis-cli -a "$(cat secrets/password)" set greeting hello
 #   docker compose exec proxy slotcache status
 #
+# After a wrong command, `slotcache events` has the command that undoes it. Run it in the same way:
+#
+#   docker compose exec proxy slotcache backups restore --at 10m
+#
 # The folder keeps other users out. Its files must be readable for all, because the containers run as user 1000.
 name: slotcache
 
@@ -21,8 +25,7 @@ x-daemon: &daemon
   # A master hands its role over and writes its last changes before it ends.
   stop_grace_period: 1m
   secrets: [internal]
-  environment:
-    # Eight daemons share the cores of the machine.
+  environment: &environment # Eight daemons share the cores of the machine.
     NODE_OPTIONS: --v8-pool-size=1
     CACHECTL_SERVERS: config-1:6390,config-2:6390,config-3:6390
     CACHECTL_PASSWORD_FILE: /run/secrets/internal
@@ -106,6 +109,12 @@ services:
       --server-password-file /run/secrets/internal
       --requirepass-file /run/secrets/password
     secrets: [internal, password]
+    environment:
+      <<: *environment
+      # A restore sends its keys through the proxy, and needs a folder on a disk for the files that it replays.
+      CACHECTL_PROXY_PASSWORD_FILE: /run/secrets/password
+      TMPDIR: /data
+    volumes: ['proxy:/data']
     ports: ['127.0.0.1:6379:6379']
 
 secrets:
@@ -121,3 +130,4 @@ volumes:
   server-1b:
   server-2a:
   server-2b:
+  proxy:

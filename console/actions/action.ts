@@ -14,8 +14,11 @@ export interface Field {
   readonly label: string;
   /** `cluster`: the option `--cluster`, before the verb. `secret`: never part of the command. */
   readonly place: 'argument' | 'option' | 'cluster' | 'secret';
-  /** `words` are separated by blanks. `lines` are values of a repeated option. A `time` is in UTC, as in RFC 3339. */
-  readonly kind?: 'number' | 'check' | 'words' | 'lines' | 'file' | 'time';
+  /**
+   * `words` are separated by blanks. `lines` are values of a repeated option. A `time` is in UTC, as in RFC 3339.
+   * Each choice of a `flag` is an option of its own, such as `--later`.
+   */
+  readonly kind?: 'number' | 'check' | 'words' | 'lines' | 'file' | 'time' | 'flag';
   readonly choices?: readonly string[] | 'clusters' | 'hosts';
   /** A title and a sentence for each choice. With them, the choices are radio buttons. */
   readonly meanings?: Readonly<Record<string, readonly [title: string, text: string]>>;
@@ -52,6 +55,8 @@ export interface Action<Answer = unknown> {
   readonly logoutText?: string;
   /** What to announce when it is done, although it opens another address. */
   readonly success?: string;
+  /** The work goes on after the answer. So the dialog announces nothing, and the page says when it has ended. */
+  readonly endsLater?: boolean;
   /** The answer is a ticket, with which the file of the dialog is uploaded, or else one is downloaded. */
   readonly isTransfer?: boolean;
   /** What to show of the answer. Without it the dialog closes. */

@@ -49,16 +49,49 @@ export const undoKeys = action<unknown>({
   fields: [
     { ...CLUSTER, place: 'cluster' },
     option('at', 'Back to', { kind: 'time', isRequired: true }),
-    option('match', 'Only keys that match', { placeholder: 'all', hint: 'Such as cart:*. It covers all databases.' }),
+    option('match', 'Only keys that match', { placeholder: 'all', hint: 'Such as cart:*.' }),
+    option('database', 'Only these databases', { placeholder: 'all', hint: 'Such as 0, or 0,3.' }),
+    option('pass', 'If that second came twice', {
+      kind: 'flag',
+      choices: ['earlier', 'later'],
+      hint: 'This is needed only if the clock was set back.',
+    }),
+    option('of-restore', 'Only keys that the restore begun at that time has changed', { kind: 'check' }),
     option('only-missing', 'Only keys that do not exist now', { kind: 'check' }),
     option('flush', 'Delete the keys that were created later', { kind: 'check' }),
     option('force', 'Even if they may not fit', { kind: 'check' }),
   ],
   review: IS_SINGLE ? 'change' : 'plan',
-  request({ at, cluster: name, flush, force, match, 'only-missing': missing }) {
-    const options = { at, ...given({ match }), onlyMissing: missing !== '', flush: flush !== '', force: force !== '' };
-    return IS_SINGLE
-      ? api('POST /changes', { verb: 'backups restore', args: [], options, dryRun: true })
-      : api('POST /plans/undo', { name, ...options });
+  endsLater: true,
+  request({
+    at,
+    cluster: name,
+    database,
+    flush,
+    force,
+    match,
+    'of-restore': ofRestore,
+    'only-missing': missing,
+    pass,
+  }) {
+    const checks = {
+      ofRestore: ofRestore !== '',
+      onlyMissing: missing !== '',
+      flush: flush !== '',
+      force: force !== '',
+    };
+    const common = { at, ...given({ match }), ...checks };
+    const list = database.split(',').map((each) => each.trim());
+    if (IS_SINGLE) {
+      // As on the command line, an option that is not chosen is absent.
+      const chosen = Object.entries({ ...common, database: list.join(), ...(pass && { [pass]: true }) });
+      const options = Object.fromEntries(chosen.filter(([, value]) => value));
+      // A page without TLS has no `randomUUID`.
+      const preview = crypto.getRandomValues(new Uint32Array(2)).join('-');
+      return api('POST /changes', { verb: 'backups restore', args: [], options, dryRun: true, preview });
+    }
+    // What is no number stays text, so that the API refuses it.
+    const databases = list.map((each) => (/^\d+$/.test(each) ? Number(each) : each));
+    return api('POST /plans/undo', { name, ...common, ...(database && { databases }), ...given({ pass }) });
   },
 });

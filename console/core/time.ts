@@ -31,6 +31,16 @@ export function fullTime(atMs: number): string {
   return new Date(atMs - shiftMs).toISOString().slice(0, 19).replace('T', ' ');
 }
 
+/** An undo names its time in UTC, and perhaps in the zone of its machine. This gives it in the zone of the form instead. */
+export function withChosenZone(line: string): string {
+  return line.replace(
+    /(?<=^back to |^bring .* back to )(\d{4}-[\d:.T-]+Z)(?: \([^()]*\))?(?=:?$)/,
+    (_, time: string) => {
+      return `${fullTime(Date.parse(time))} ${timeZone.value === 'UTC' ? 'UTC' : 'in your time zone'}`;
+    },
+  );
+}
+
 /** Without the date if that is today. */
 export function shortTime(atMs: number): string {
   const text = fullTime(atMs);

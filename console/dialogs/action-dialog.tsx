@@ -52,8 +52,8 @@ export function ActionDialog({ action, fixed: given = {}, initial = {} }: Openin
     keptScans.clear();
     if (action.result !== undefined) return setResult(action.result(answer));
     const next = (action.next ?? review?.next)?.(answer, values);
-    if (next === undefined) announce(`${action.title}: ${action.isTransfer && !file ? 'started' : 'done'}`);
-    else go(next);
+    if (next !== undefined) go(next);
+    else if (!action.endsLater) announce(`${action.title}: ${action.isTransfer && !file ? 'started' : 'done'}`);
     if (action.success !== undefined) announce(action.success);
     close();
   };

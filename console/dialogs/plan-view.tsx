@@ -5,7 +5,7 @@ import type { HostDescription, PreviewedPlan } from '../../src/platform/admin';
 import { bytesText, percentText } from '../../src/parts/documents';
 import { useHosts } from '../core/fleet';
 import { slotCount } from '../core/slots';
-import { ageText } from '../core/time';
+import { ageText, withChosenZone } from '../core/time';
 import { capitalized, counted, sentence, shortNode, sizeText, sum } from '../core/words';
 import { Facts } from '../parts/layout';
 import { Meter } from '../parts/meters';
@@ -51,7 +51,7 @@ export function PlanView({ plan }: { plan: PreviewedPlan }) {
       />
       {warnings.map((warning) =>
         kind === 'undo' ? (
-          <p>{sentence(warning)}</p>
+          <p>{sentence(withChosenZone(warning))}</p>
         ) : (
           <Notice tone="warning" title="Warning">
             {sentence(warning)}
@@ -79,7 +79,7 @@ export function PlanView({ plan }: { plan: PreviewedPlan }) {
         <summary>{counted(steps.length, 'step')}</summary>
         <ol>
           {steps.map(({ text }) => (
-            <li>{capitalized(text)}</li>
+            <li>{capitalized(withChosenZone(text))}</li>
           ))}
         </ol>
       </details>

@@ -16,6 +16,7 @@ import { runPlan } from '../actions/clusters';
 import { DRILL_KINDS } from '../actions/insight';
 import { path } from '../core/paths';
 import { slotCount } from '../core/slots';
+import { withChosenZone } from '../core/time';
 import { capitalized, counted, distinct, sentence, sum } from '../core/words';
 import { Advice } from '../parts/advice';
 import { Facts } from '../parts/layout';
@@ -43,10 +44,12 @@ export const REVIEWS: Readonly<Record<NonNullable<Action['review']>, ReviewOf>> 
     next: runPlan.next,
   }),
   change: (texts: string[], dryRun, { at }) => ({
-    // The preview of an undo follows its lines of progress. It quotes keys, so nothing in it becomes a button.
-    view: (at === undefined ? texts : texts.slice(-1))
+    // The preview of an undo quotes keys, so nothing in it becomes a button.
+    view: texts
       .flatMap((text) => text.split('\n'))
-      .map((line) => <p>{at === undefined ? <Advice of={sentence(line)} /> : capitalized(line.trim())}</p>),
+      .map((line) => (
+        <p>{at === undefined ? <Advice of={sentence(line)} /> : capitalized(withChosenZone(line.trim()))}</p>
+      )),
     request: { ...dryRun, body: { ...dryRun.body, dryRun: false } },
     button: 'Do it',
   }),

@@ -289,6 +289,24 @@ test.skipIf(lacksHelm)('the usual values reach their objects', () => {
     expect(each.all('Deployment')[0].spec).not.toHaveProperty('replicas');
 });
 
+test.skipIf(lacksHelm).each([
+  [{}, 'Deployment', ['CACHECTL_SERVERS', 'CACHECTL_PASSWORD_FILE', 'CACHECTL_PROXY_PASSWORD_FILE']],
+  [{ standalone: true }, 'StatefulSet', ['CACHECTL_PASSWORD_FILE']],
+])('with %j, the pod of an undo has its passwords, and a disk that no data node uses', (values, kind, variables) => {
+  const pod = new Rendering(values).all(kind)[0].spec.template.spec;
+  const disk = kind === 'Deployment' ? 'data' : 'scratch';
+  const env = [{ name: 'TMPDIR', value: `/${disk}` }, ...variables.map((name) => expect.objectContaining({ name }))];
+  expect(pod).toMatchObject({
+    volumes: expect.arrayContaining([{ name: disk, emptyDir: {} }]),
+    containers: [
+      {
+        env: expect.arrayContaining(env),
+        volumeMounts: expect.arrayContaining([{ name: disk, mountPath: `/${disk}` }]),
+      },
+    ],
+  });
+});
+
 test.skipIf(lacksHelm)('alerts see only their release, and the PodMonitor gives them their labels', () => {
   const rendering = new Rendering({
     podMonitor: enabled,

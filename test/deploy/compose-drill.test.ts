@@ -17,6 +17,8 @@ interface Service {
   readonly entrypoint: string;
   readonly command?: string;
   readonly mem_limit?: string;
+  readonly environment: Readonly<Record<string, string>>;
+  readonly volumes: readonly string[];
   readonly secrets: readonly string[];
   readonly healthcheck: { readonly test: readonly string[] };
 }
@@ -73,13 +75,26 @@ function expectReply(command: string[], expected: string): Promise<true> {
   });
 }
 
+/** Does what `docker compose exec proxy slotcache …` does. The root is read-only, so TMPDIR must be the volume. */
+async function inProxy(folder: string, ...words: string[]): Promise<string> {
+  const { environment, volumes } = services['proxy'];
+  const cwd = join(folder, 'proxy');
+  expect(volumes).toContain(`proxy:${environment['TMPDIR']}`);
+  const variables = Object.entries(environment).map(([name, value]) => [
+    name,
+    local(value).replace('/run/secrets', cwd),
+  ]);
+  const env = { ...Object.fromEntries(variables), TMPDIR: cwd };
+  return (await run(process.execPath, [join(ROOT, 'dist/bin/slotcache.js'), ...words], { cwd, env })).stdout;
+}
+
 test.skipIf(!hasProgram('docker-compose'))('Compose accepts the file', async () => {
   const { stdout } = await run('docker-compose', ['--file', FILE, 'config', '--services']);
   expect(stdout.trim().split('\n').sort()).toEqual([...names].sort());
 });
 
 test.skipIf(process.platform !== 'linux')(
-  'the cluster forms, and has its keys after down and up',
+  'the cluster forms, and has its keys after down and up, and after the undo of a flush',
   { timeout: 300_000 },
   async () => {
     const folder = makeFolder();
@@ -90,6 +105,15 @@ test.skipIf(process.platform !== 'linux')(
     for (const kind of ['proxy', 'server', 'config'])
       await Promise.all(daemons.filter((_, i) => names[i].startsWith(kind)).map((daemon) => daemon.kill('SIGTERM')));
     await up(folder);
+    await expectReply(['MGET', ...keys], keys.join());
+
+    await expectReply(['FLUSHALL'], 'OK');
+    let at = '';
+    await insist('the flush is an event', async () => {
+      at = /backups restore --at (\S+)/.exec(await inProxy(folder, 'events'))?.[1] ?? '';
+      return at !== '';
+    });
+    await inProxy(folder, 'backups', 'restore', '--at', at, '--yes');
     await expectReply(['MGET', ...keys], keys.join());
   },
 );

@@ -2,27 +2,31 @@
  * One cluster: its heading and its tabs.
  */
 import type { FunctionComponent } from 'preact';
-import type { TaskDescription } from '../../../src/platform/admin';
+import { useEffect, useRef } from 'preact/hooks';
+import type { RunningChange, TaskDescription } from '../../../src/platform/admin';
 import { api } from '../../../src/platform/api';
 import { createBackup } from '../../actions/clusters';
 import { switchMaster } from '../../actions/control';
+import { undoKeys } from '../../actions/keys';
 import { changeShape, setAnySetting } from '../../actions/single';
 import { useTasks } from '../../core/fleet';
 import { IS_SINGLE } from '../../core/mode';
 import { path } from '../../core/paths';
 import { stored } from '../../core/preferences';
-import { OFTEN_MS, SELDOM_MS, useResource } from '../../core/resources';
+import { OFTEN_MS, refreshResources, SELDOM_MS, useResource } from '../../core/resources';
 import { screenParts } from '../../core/router';
 import { counted, sizeText, taskTitle } from '../../core/words';
 import { ActionButton } from '../../dialogs/action-button';
 import { Heading } from '../../parts/layout';
 import { Loaded, Notice } from '../../parts/states';
 import { ScoreStatus, State, toneOf } from '../../parts/status';
+import { announce, announceFailure } from '../../shell/announcements';
 import { Address } from './address';
 import { Clients } from './clients';
 import { ControlPlane } from './control-plane';
 import { Failovers } from './failovers';
 import { Import } from './import';
+import { keptScans } from './key-scans';
 import { Keys } from './keys';
 import { Performance } from './performance';
 import { Scale } from './scale';
@@ -115,9 +119,28 @@ export function Cluster({ id: name }: { id: string }) {
   );
 }
 
+/** The notices are at the top of the page, which may be out of view. An undo that ended before the page was opened is no news. */
+function useUndoAnnouncements(changes: readonly RunningChange[] | undefined): void {
+  const undo = changes?.find(({ title }) => title === 'Undo');
+  const isFirst = useRef(true);
+  useEffect(() => {
+    if (changes === undefined) return;
+    const isNews = !isFirst.current;
+    isFirst.current = false;
+    if (!isNews || undo === undefined) return;
+    if (undo.state === 'running') return announce(`${undoKeys.title}: started`);
+    keptScans.clear();
+    refreshResources();
+    if (undo.state === 'done') announce(`${undoKeys.title}: done`);
+    else announceFailure(`The undo has failed: ${undo.text}`);
+  }, [changes === undefined, undo?.id, undo?.state]);
+}
+
 /** The new shape shows by itself, so only an undo says that it is done. */
 function ChangeNotices() {
-  const { data = [] } = useResource(api('GET /changes'), OFTEN_MS);
+  const changes = useResource(api('GET /changes'), OFTEN_MS).data;
+  useUndoAnnouncements(changes);
+  const data = changes ?? [];
   const shown = data.filter(
     ({ id, state, title }) => !dismissed.value.includes(id) && (state !== 'done' || title === 'Undo'),
   );

@@ -4,10 +4,11 @@
 import type { ComponentChildren } from 'preact';
 import type { AnswerOf, StatusReply } from '../../../src/platform/admin';
 import { api, controlRead, type ControlReplies } from '../../../src/platform/api';
-import { eventSentence } from '../../../src/parts/documents';
+import { eventSentence, printable } from '../../../src/parts/documents';
 import type { Action } from '../../actions/action';
 import { removeProxy, sendWords, setSetting, transferLeadership } from '../../actions/control';
 import { setAnySetting } from '../../actions/single';
+import { deletionOf } from '../../core/deletions';
 import { IS_SINGLE } from '../../core/mode';
 import { SELDOM_MS, useResource } from '../../core/resources';
 import { counted, shortNode } from '../../core/words';
@@ -19,7 +20,7 @@ import { State, Status } from '../../parts/status';
 import { Table } from '../../parts/table';
 import { Databases } from './databases';
 import { NodeLink, type TabProps } from './tab';
-import { UndoButton } from './undo';
+import { EventUndo } from './undo';
 
 function Reply<Command extends keyof ControlReplies>({
   children,
@@ -243,7 +244,14 @@ function Events({ cluster }: { cluster: string }) {
             columns={[
               { title: 'Time', unit: 'time', value: (row) => row['at-ms'] },
               { title: 'Event', value: ({ text }) => eventSentence(text) },
-              { title: 'Actions', show: ({ text }) => <UndoButton cluster={cluster} event={text} /> },
+              { title: 'By', value: ({ by }) => printable(by) },
+              {
+                title: 'Actions',
+                show({ text }) {
+                  const values = deletionOf(text)?.undo;
+                  return values && <EventUndo cluster={cluster} values={values} />;
+                },
+              },
             ]}
           />
         )}

@@ -25,6 +25,7 @@ import { Findings } from './findings';
 import { Machines } from './machines';
 import { LastBackup } from './scheduled-backups';
 import { troubleOf, useFailovers, useMarks, type Node, type TabProps } from './tab';
+import { RecentDeletions } from './undo';
 
 const CHARTS: readonly ChartSpec[] = [
   { title: 'Requests', note: 'per second', unit: 'count', metrics: { requests: 'all' } },
@@ -47,6 +48,7 @@ function SingleSummary(props: TabProps) {
   return (
     <>
       <Findings {...props} />
+      <RecentDeletions cluster={name} />
       <DualWrite {...props} />
       <Recent {...props} />
       <Totals {...props} />
@@ -69,6 +71,7 @@ function ManagedSummary(props: TabProps) {
   return (
     <>
       {(cluster.task === null || health?.band === 'critical') && <Findings {...props} />}
+      <RecentDeletions cluster={name} />
       <DualWrite {...props} />
       <Recent {...props} />
       <Totals {...props} />

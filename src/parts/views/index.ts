@@ -77,6 +77,7 @@ export {
 } from './settings';
 export { CLOCK_REMEDY, FINDING_KINDS, type FindingKind } from './finding-kinds';
 export { riskOf } from './risky-settings';
+export { historyLossOfGroups, historyLossOfSetting } from './history-loss';
 export { bytesOf, fittingBytesOf, processBytesOf, readRoom, ROOM_SETTINGS, roomText, type RoomValues } from './room';
 export { StoredView } from './stored-view';
 export { ViewLink, type ViewFollower } from './view-link';

@@ -4,12 +4,12 @@
  * A value for daemons is checked here, with their own tables. The config servers keep it, and each daemon gets it at once
  * and after each start. The platform has such values in the spec of a cluster, so there this verb changes the spec.
  */
-import { decodeUtf8, encodeUtf8, realTimers, shownWord, whyNotShared } from '../../base';
+import { decodeUtf8, encodeUtf8, periodRule, realTimers, shownWord, whyNotShared } from '../../base';
 import type { DaemonRow } from '../../nodes/config';
 import type { ConfigClient } from '../../operations/control/client';
 import { awaitDaemons, whyNoRoom, type SettingChanges } from '../../operations/control/setting-checks';
 import { printable } from '../../parts/documents';
-import { needsRestart, riskOf, type FindingKind } from '../../parts/views';
+import { historyLossOfSetting, needsRestart, riskOf, type FindingKind } from '../../parts/views';
 import { api, CONTROL_WORDS } from '../../platform/api';
 import type { ClusterView } from '../../slots';
 import { KINDS, OWNERS, TABLES, type Daemon } from './daemon-settings';
@@ -63,11 +63,20 @@ export const SETTING_VERBS: readonly Verb[] = [
         // The config servers count minutes, and an operator may mean days.
         if (/^backup-(every|keep)$/i.test(args[0]) && /^0*[1-9]\d*$/.test(args[1]))
           throw new Failure(EXIT.refused, `give a unit: ${args[1]}m, ${args[1]}h or ${args[1]}d`);
-        showVersion(context, await control.send(words, 'with-id'));
+        const value = /^backup-(every|keep)$/.test(name) ? backupPeriodOf(name, args[1]) : args[1];
+        showVersion(context, await control.send(words.with(-1, value), 'with-id'));
       },
     },
   ),
 ];
+
+/** A config server of version 0.6.0 would take `6M` for minutes, and would refuse `4w`. */
+function backupPeriodOf(name: string, given: string): string {
+  const { faultOf, storedForm } = periodRule(name === 'backup-every' ? 'never' : 'forever');
+  const fault = /^0+$/.test(given) ? null : faultOf(given);
+  if (fault !== null) throw new Failure(EXIT.refused, `${name} ${fault}`);
+  return storedForm(given);
+}
 
 export const LIST_SETTINGS: Verb = {
   kind: 'read',
@@ -100,7 +109,10 @@ export const UNSET_SETTING: Verb = {
   },
 };
 
-async function settingsOf({ control, login }: VerbContext, name?: string): Promise<EffectiveSetting[]> {
+async function settingsOf(
+  { control, login }: Pick<VerbContext, 'control' | 'login'>,
+  name?: string,
+): Promise<EffectiveSetting[]> {
   return (await import('./effective-settings')).effectiveSettings(control, login, name);
 }
 
@@ -221,11 +233,23 @@ export async function requireRoom(
   throw new Failure(EXIT.refused, reason.text + (reason.isLoss ? consent : ''));
 }
 
+/** Returns the sentences about what this value gives up. For a managed cluster, the plan says what the history loses. */
+export async function costsOf(
+  context: Pick<VerbContext, 'control' | 'login' | 'managed'>,
+  { daemon, name, value }: DaemonSetting,
+): Promise<string[]> {
+  if (daemon !== 'server') return [];
+  const concernsHistory = context.managed === undefined && (name === 'appendonly' || name === 'history-keep');
+  // Flags may have given the nodes different values.
+  const rows = concernsHistory ? await settingsOf(context, name) : [];
+  const loss = rows.map((row) => historyLossOfSetting(name, row.value, value)).find((text) => text !== null);
+  return [riskOf(name, value), loss].filter((text) => typeof text === 'string');
+}
+
 export async function setForDaemons(context: VerbContext, setting: DaemonSetting): Promise<void> {
   const { managed, say } = context;
   const { daemon, name, value } = setting;
-  const risk = daemon === 'server' ? riskOf(name, value) : null;
-  if (risk !== null) say(risk);
+  for (const cost of await costsOf(context, setting)) say(cost);
   if (managed === undefined) return keepAndConfirm(context, setting);
   if (daemon === 'server') await requireRoom(context, { [name]: value });
   const field =

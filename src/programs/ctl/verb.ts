@@ -97,6 +97,8 @@ export interface VerbContext {
   show(this: void, value: unknown, text: string): void;
   /** Prints a line to standard error. */
   say(this: void, line: string): void;
+  /** Takes the lines of progress in place of `say`. The console shows only the latest one, and none in a preview. */
+  readonly sayProgress?: (line: string) => void;
   /** Returns if the user agrees or has given `--yes`. Otherwise it rejects with a Failure. */
   confirm(options: VerbOptions, texts: { question: string; yesDoes: string; declined: string }): Promise<void>;
   /** How long a call may take, and how long nothing may advance. */
@@ -129,12 +131,15 @@ const SAY_EVERY_MS = 1000;
 const SILENT_MS_MAX = 2000;
 
 /** Returns a function that prints a line of progress if it is new, and the last one is not too recent. */
-export function progressOf(context: Pick<VerbContext, 'say'>, nowMs = () => performance.now()): (line: string) => void {
+export function progressOf(
+  context: Pick<VerbContext, 'say' | 'sayProgress'>,
+  nowMs = () => performance.now(),
+): (line: string) => void {
   let [saidMs, said] = [nowMs(), ''];
   return (line) => {
     if (line === said || nowMs() - saidMs < SAY_EVERY_MS) return;
     [saidMs, said] = [nowMs(), line];
-    context.say(line);
+    (context.sayProgress ?? context.say)(line);
   };
 }
 

@@ -2,6 +2,7 @@
  * The table of all verbs. The parser, the help, the completions and the reference page are made from it, in this order.
  * A name has the order that a shell user expects: first the object, then the operation.
  */
+import { historyLossOfGroups } from '../../parts/views';
 import { CLIENTS_VERB } from './clients';
 import { CONSOLE_VERB } from './console/verb';
 import { DATABASE_VERBS } from './database-verbs';
@@ -20,7 +21,7 @@ import { SHAPE_VERB } from './shape/verb';
 import { TENANTS_VERB } from './tenant-verb';
 import { TOP_VERB } from './top';
 import { USER_VERBS } from './user-verbs';
-import { change, long, read, type Heading, type LocalVerb, type Verb } from './verb';
+import { change, long, read, showVersion, type Heading, type LocalVerb, type Verb, type VerbContext } from './verb';
 
 const FORCE = ['--force', 'even if data may be lost'] as const;
 const TARGET = ['--to <address>', 'the new master (default: the best replica)'] as const;
@@ -70,7 +71,7 @@ export const VERBS: readonly Row[] = [
   { name: 'groups', description: 'groups of servers: one master, its replicas' },
   read('groups list', '', 'all groups with their members'),
   change('groups create', '<group>', 'make an empty group'),
-  change('groups delete', '<group>', 'delete a group that owns no slots'),
+  change('groups delete', '<group>', 'delete a group that owns no slots', { steps: deleteGroup }),
   change('groups add', '<group> <address>', 'add a server: the first of a group is its master', {
     options: [
       ['--zone <zone>', 'zone of the server'],
@@ -80,9 +81,14 @@ export const VERBS: readonly Row[] = [
       ['--no-check', 'do not connect to the server to check it'],
     ],
   }),
-  change('groups remove', '<group> <address>', 'remove a server; the master can only be removed last', {
-    options: [FORCE],
-  }),
+  change(
+    'groups remove',
+    '<group> <address>',
+    'remove a server; the master can only be removed last, and takes the history of its group along',
+    {
+      options: [FORCE],
+    },
+  ),
   long('groups switch', '<group>', 'change the master of a healthy group without loss of data', {
     options: [TARGET, ['--force', 'even if the group moves slots; that copy begins anew']],
   }),
@@ -171,3 +177,11 @@ export const VERBS: readonly Row[] = [
   COMPRESSION_VERB,
   ...PLATFORM_VERBS,
 ];
+
+/** The history of a group is on its members. A group that still owns slots is refused, so it loses nothing. */
+async function deleteGroup(context: VerbContext, words: readonly string[]): Promise<void> {
+  const id = Number(context.args[0]);
+  const hasMembers = (await context.control.read('NODE LIST')).some(({ group }) => group === id);
+  if (hasMembers && (await context.control.view()).slotsOf(id).length === 0) context.say(historyLossOfGroups([id]));
+  showVersion(context, await context.control.send(words, 'with-id'));
+}

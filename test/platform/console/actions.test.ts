@@ -115,6 +115,7 @@ function exampleOf({ choices, hint, kind, name, place }: Field): string {
   if (hint?.startsWith('redis://')) return 'rediss://cache.example:6380';
   if (place === 'secret') return PASSWORD;
   if (Array.isArray(choices)) return choices.at(-1);
+  if (hint?.endsWith('0,3.')) return '0,3';
   if (kind === 'check') return 'yes';
   if (kind === 'time') return '2027-01-31T13:20:07.412Z';
   if (kind === 'number') return '3';

@@ -136,7 +136,7 @@ env:
 - { name: CACHECTL_PASSWORD_FILE, value: /secrets/internal/secret }
 {{- end }}
 {{- if or .isClient (eq .component (include "slotcache.front" .root)) }}
-- { name: TMPDIR, value: /data }
+- { name: TMPDIR, value: {{ eq .component "server" | ternary "/scratch" "/data" }} }
 {{- if $values.auth.enabled }}
 - { name: CACHECTL_{{ if not $values.standalone }}PROXY_{{ end }}PASSWORD_FILE, value: /secrets/password/secret }
 {{- end }}

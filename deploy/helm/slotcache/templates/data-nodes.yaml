@@ -1,7 +1,9 @@
 {{- $name := include "slotcache.fullname" . }}
 {{- $volume := and .Values.persistence.enabled .Values.persistence }}
 {{- if .Values.standalone }}
-{{- include "slotcache.statefulSet" (dict "root" . "component" "server" "name" (print $name "-server") "size" 1 "volume" $volume) }}
+{{- /* An undo runs in this pod. On the node's own volume, its files would take the room of the history that it reads. */}}
+{{- $scratch := dict "name" "scratch" "emptyDir" dict }}
+{{- include "slotcache.statefulSet" (dict "root" . "component" "server" "name" (print $name "-server") "size" 1 "volume" $volume "mount" $scratch) }}
 {{- else }}
 {{- /* With a StatefulSet for each group, a rolling update takes one member of a group at a time. */}}
 {{- range $group := untilStep 1 (add1 .Values.groups | int) 1 }}

@@ -526,10 +526,27 @@ export const ALL_ROUTES = {
     verb: v.picklist(['groups switch', 'settings set', 'shape', 'backups restore']),
     args: v.array(v.string()),
     options: v.record(
-      v.picklist(['to', 'force', 'server', 'proxy', 'groups', 'replicas', 'at', 'match', 'onlyMissing', 'flush']),
+      v.picklist([
+        'to',
+        'force',
+        'server',
+        'proxy',
+        'groups',
+        'replicas',
+        'at',
+        'match',
+        'database',
+        'earlier',
+        'later',
+        'ofRestore',
+        'onlyMissing',
+        'flush',
+      ]),
       v.union([v.string(), v.boolean()]),
     ),
     dryRun: v.boolean(),
+    /** The page names the preview of an undo, and repeats that name to confirm it. So it never confirms that of another page. */
+    preview: v.optional(LINE),
   }),
 };
 

@@ -1,8 +1,11 @@
 /**
  * What a plan refuses, and what it warns of. The functions are pure.
  */
+import { Settings } from '../../../base';
 import { shortageOf } from '../../../nodes/config';
 import { FULL_CACHE_FACTOR, Problem } from '../../../operations';
+import { SERVER_ROWS } from '../../../parts/settings';
+import { historyLossOfGroups, historyLossOfSetting } from '../../../parts/views';
 import { OLDEST_VERSION } from '../../../slots';
 import { SERVER_DEFAULTS } from '../../agent';
 import { chargeOf } from '../clusters/node-spec';
@@ -97,9 +100,26 @@ export function warningsOf(
     ...(before !== null && keepsFiles(before) && !keepsFiles(spec)
       ? ['without appendonly and save, a group whose members all stop loses all keys']
       : []),
+    ...(before === null ? [] : historyLosses(before, spec, leaving)),
     ...(restarts && spec.proxies === 1 ? ['the cluster is unavailable while its only proxy restarts'] : []),
     ...(restarts && spec.configs === 1 ? ['no group can fail over while the only config server restarts'] : []),
   ];
+}
+
+function historyLosses(before: ClusterSpec, spec: ClusterSpec, leaving: readonly NodeRecord[]): string[] {
+  const usualKeep = new Settings(SERVER_ROWS).values['history-keep'];
+  const [old, next] = [before, spec].map(({ settings }): Readonly<Record<string, string>> => ({
+    'history-keep': usualKeep,
+    ...SERVER_DEFAULTS,
+    ...settings,
+  }));
+  if (!/^yes$/i.test(old['appendonly']) || old['history-keep'] === '0') return [];
+  const gone = leaving.flatMap(({ group, kind }) => (kind === 'server' && group > spec.groups ? group : []));
+  const ofSettings = ['appendonly', 'history-keep'].flatMap(
+    (name) => historyLossOfSetting(name, old[name], next[name]) ?? [],
+  );
+  // The first setting that gives history up covers the other.
+  return [...(gone.length > 0 ? [historyLossOfGroups([...new Set(gone)])] : []), ...ofSettings.slice(0, 1)];
 }
 
 function keepsFiles({ settings }: ClusterSpec): boolean {

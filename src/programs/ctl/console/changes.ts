@@ -2,32 +2,31 @@
  * Changes: says what a verb of cachectl would do, and runs it for the console.
  *
  * A new shape or an undo may take hours, so it goes on after its request was answered. The progress of a shape is in the
- * config servers, and the next shape ends it, as Ctrl-C would.
+ * config servers, and the next shape ends it, as Ctrl-C would. An undo is the continuation of its preview: see undo-run.ts.
  */
 import { randomUUID } from 'node:crypto';
-import { decodeUtf8, formatMemory, periodRule, realTimers, sleep } from '../../../base';
+import { isDeepStrictEqual } from 'node:util';
+import { decodeUtf8, formatMemory, MINUTE_MS, periodRule, realTimers, sleep } from '../../../base';
 import { CLUSTER_SETTINGS, withSetting, type ClusterSettings } from '../../../nodes/config';
 import { Problem } from '../../../operations';
-import { memberProblem, riskOf } from '../../../parts/views';
+import { memberProblem } from '../../../parts/views';
 import type { RunningChange, WantedChange } from '../../../platform/admin';
 import { CONTROL_WORDS } from '../../../platform/api';
 import { TABLES } from '../daemon-settings';
 import { fail } from '../dump/verbs';
 import { failureOf } from '../failure';
-import { chosen, daemonSettingOf, requireRoom, SETTING_VERBS } from '../setting-verbs';
+import { chosen, costsOf, daemonSettingOf, requireRoom, SETTING_VERBS } from '../setting-verbs';
 import { SHAPE_VERB } from '../shape/verb';
 import type { VerbContext, VerbOptions } from '../verb';
+import { PREVIEW_MS_MAX, UndoRun } from './undo-run';
 
 /** Most refusals come within this time, and are then shown in the dialog. */
 const ANSWER_MS = 1000;
-/** The start of the line in which a restore names the command that takes it back. */
-const WAY_BACK = 'to undo this restore: ';
 
 type Preview = (context: VerbContext, options: VerbOptions) => Promise<void>;
 
-const PREVIEWS: Readonly<Record<WantedChange['verb'], Preview>> = {
+const PREVIEWS: Readonly<Record<Exclude<WantedChange['verb'], 'backups restore'>, Preview>> = {
   shape: (context, options) => SHAPE_VERB.steps!(context, [], { ...options, dryRun: true }),
-  'backups restore': (context, options) => undo(context, options, true),
 
   async 'groups switch'({ args: [group], control, say }, { to }) {
     const members = (await control.read('NODE LIST')).filter((row) => String(row.group) === group);
@@ -40,7 +39,7 @@ const PREVIEWS: Readonly<Record<WantedChange['verb'], Preview>> = {
     say(`Its commands wait meanwhile, and no write is lost. After ${limitMs} ms the switch is given up`);
   },
 
-  async 'settings set'({ args: [given = '', text = ''], control, say }, options) {
+  async 'settings set'({ args: [given = '', text = ''], control, login, say }, options) {
     const own = Object.entries(CLUSTER_SETTINGS).find(([name]) => name === given.toLowerCase());
     if (own !== undefined) {
       const settings = await control.read('SETTINGS');
@@ -63,8 +62,7 @@ const PREVIEWS: Readonly<Record<WantedChange['verb'], Preview>> = {
       `All ${daemon === 'server' ? 'data nodes' : 'proxies'} get ${name} '${readableValue(traits, value)}' ${immutable ? 'at their next start' : 'at once'}, in place of ${before}`,
     );
     if (does) say(does);
-    const risk = daemon === 'server' ? riskOf(name, value) : null;
-    if (risk !== null) say(risk);
+    for (const cost of await costsOf({ control, login }, setting)) say(cost);
   },
 };
 
@@ -82,18 +80,11 @@ function requireValid(settings: ClusterSettings, name: keyof typeof CLUSTER_SETT
   }
 }
 
-/** The verb asks before it changes a key, so a refusal ends it after its preview. */
-async function undo(context: VerbContext, options: VerbOptions, isPreview: boolean): Promise<void> {
-  if (options.at === undefined) throw new Problem('invalid', 'an undo needs a time');
-  const declined = new Error('declined');
-  const confirm = (): Promise<void> => (isPreview ? Promise.reject(declined) : Promise.resolve());
-  const { restoreFiles } = await import('../dump/steps');
-  await restoreFiles({ ...context, confirm }, [], options).catch((error: Error) => error === declined || fail(error));
-}
-
 export class Changes {
   last: RunningChange[] = [];
   private reshaping = new AbortController();
+  /** The last preview of an undo, with the name and the options of its request. */
+  private undo: { readonly run: UndoRun; readonly request: unknown } | null = null;
 
   /** @param logins the options of the console, which may name files of passwords */
   constructor(
@@ -102,15 +93,17 @@ export class Changes {
   ) {}
 
   /** Resolves with what the verb has printed. */
-  async make({ args, dryRun, options: given, verb }: WantedChange): Promise<string[]> {
+  async make({ args, dryRun, options: given, preview, verb }: WantedChange): Promise<string[]> {
     const lines: string[] = [];
     const context = this.printingTo((line) => void lines.push(line), args);
     const { proxyPasswordFile, serverPasswordFile } = this.logins;
     const options = { ...given, proxyPasswordFile, serverPasswordFile };
     try {
-      if (dryRun) await PREVIEWS[verb](context, options);
+      if (verb === 'backups restore') {
+        if (dryRun) return await this.previewUndo(options, preview);
+        await this.confirmUndo(options, preview);
+      } else if (dryRun) await PREVIEWS[verb](context, options);
       else if (verb === 'shape') await this.reshape(options);
-      else if (verb === 'backups restore') await this.restore(options);
       else if (verb === 'groups switch') await context.control.send(CONTROL_WORDS[verb](args, options), 'with-id');
       else
         await SETTING_VERBS.find(({ name }) => name === verb)!.steps!(
@@ -128,31 +121,42 @@ export class Changes {
     this.reshaping.abort();
     this.reshaping = new AbortController();
     const { signal } = this.reshaping;
-    return this.begin('New shape', (context) => SHAPE_VERB.steps!({ ...context, signal }, [], options));
+    return this.begin('New shape', (tell) => SHAPE_VERB.steps!({ ...this.printingTo(tell, []), signal }, [], options));
   }
 
-  private restore(options: VerbOptions): Promise<void> {
+  private previewUndo(options: VerbOptions, name: string | undefined): Promise<string[]> {
+    if (options.at === undefined) throw new Problem('invalid', 'an undo needs a time');
+    // The preview would show a state that the other undo is changing.
     if (this.last.some(({ state, title }) => title === 'Undo' && state === 'running'))
       throw new Problem('conflict', 'another undo has not ended');
-    return this.begin('Undo', (context) => {
-      let wayBack = '';
-      const say = (line: string): void => {
-        if (line.startsWith(WAY_BACK)) wayBack = `; ${line}`;
-        else context.say(line);
-      };
-      return undo({ ...context, say, show: (_, text) => say(text + wayBack) }, options, false);
+    this.undo?.run.decline();
+    const run = new UndoRun(realTimers, async (voice) => {
+      const { restoreFiles } = await import('../dump/steps');
+      await restoreFiles({ ...this.contextOf(), args: [], ...voice }, [], options).catch(fail);
     });
+    this.undo = { run, request: [name, options] };
+    return run.preview;
   }
 
-  /** Resolves when the work ends, or goes on without a request. */
-  private begin(title: string, work: (context: VerbContext) => Promise<void>): Promise<void> {
+  private confirmUndo(options: VerbOptions, name: string | undefined): Promise<void> {
+    const { undo } = this;
+    if (undo === null || !undo.run.isWaiting || !isDeepStrictEqual(undo.request, [name, options]))
+      throw new Problem(
+        'conflict',
+        `this preview was used, was replaced by another, or is over ${PREVIEW_MS_MAX / MINUTE_MS} minutes old. Go back, and show the plan again`,
+      );
+    return this.begin('Undo', (tell) => undo.run.confirm(tell));
+  }
+
+  /** Resolves when the work ends, or goes on without a request. The work tells the text that the page shows. */
+  private begin(title: string, work: (tell: (text: string) => void) => Promise<void>): Promise<void> {
     const change: RunningChange = { id: randomUUID(), title, state: 'running', text: '' };
     this.last = [...this.last.filter((each) => each.title !== title), change];
-    const working = work(this.printingTo((line) => void (change.text = line), [])).then(
+    const working = work((text) => void (change.text = text)).then(
       () => void (change.state = 'done'),
       (error: Error) => {
         change.state = 'failed';
-        change.text = error.message;
+        if (!change.text.includes(error.message)) change.text = error.message;
         if (this.last.includes(change)) throw error;
       },
     );

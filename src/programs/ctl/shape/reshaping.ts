@@ -20,7 +20,7 @@ import { capacityOf, whyShapeFails } from '../../../operations/machines/capacity
 import { readFacts, wantedLayoutOf } from '../../../operations/machines/facts';
 import { bytesText } from '../../../parts/documents';
 import { whyDivided, type ClusterView } from '../../../slots';
-import type { MemberRow } from '../../../parts/views';
+import { historyLossOfGroups, type MemberRow } from '../../../parts/views';
 import { EXIT, Failure } from '../failure';
 import { planText, progressLine } from '../move-texts';
 import { whyNotMoved } from '../move-verbs';
@@ -74,6 +74,7 @@ export class Reshaping {
   private queued: 'drain' | 'rebalance' | null = null;
   private failedPlans = 0;
   private isBalanced = false;
+  private hasWarned = false;
   private firstPlanMs: number | null = null;
 
   constructor(
@@ -108,7 +109,7 @@ export class Reshaping {
     const facts = await this.readFacts();
     const { members, shape, view, wanted } = facts;
     const capacity = await this.check(facts);
-    const leaving = view.groups.filter(({ id }) => id > this.goal.groups).map(({ id }) => id);
+    const leaving = this.leavingOf(view);
     const empty = this.wantedGroups.filter((id) => view.group(id) === null || view.slotsOf(id).length === 0);
     const lacks = this.wantedGroups.map((id) => 1 + (wanted.replicas ?? 0) - (members.get(id)?.length ?? 0));
     const added = sum(lacks, (count) => Math.max(0, count));
@@ -117,14 +118,16 @@ export class Reshaping {
     return [
       `the shape becomes ${shapeText(wanted)}${capacity}`,
       leaving.length > 0 && `the keys of group ${leaving.join(', ')} move to the others, and its members leave`,
+      await this.historyLoss(view),
       removed > 0 && `the groups that stay give up ${removed} of their replicas`,
       added > 0 && `the number of new data nodes is ${wanted.replicas === null ? 'at least ' : ''}${added}; ${starter}`,
       empty.length > 0 && `a share of the keys moves to group ${empty.join(', ')}, while the cluster serves`,
-    ].filter((line) => line !== false);
+    ].filter((line) => typeof line === 'string');
   }
 
   private async round(): Promise<Outcome> {
     const facts = await this.readFacts();
+    await this.warn(facts);
     const outcome =
       (await this.record(facts)) ??
       (await this.followMoves(facts)) ??
@@ -146,6 +149,26 @@ export class Reshaping {
       throw new Failure(EXIT.refused, `somebody else has changed the shape to ${shapeText(shape)}`);
     this.lastShape = { groups: shape.groups, replicas: shape.replicas };
     return { shape, wanted, list, view, members: groupBy(rows, ({ group }) => group) };
+  }
+
+  /** Says once, before the first change, what cannot be taken back. */
+  private async warn({ view }: Facts): Promise<void> {
+    if (this.hasWarned) return;
+    const loss = await this.historyLoss(view);
+    if (loss !== null) this.context.say(loss);
+    this.hasWarned = true;
+  }
+
+  /** Null if no group leaves, or if the cluster keeps no history. */
+  private async historyLoss(view: ClusterView): Promise<string | null> {
+    const leaving = this.leavingOf(view);
+    if (leaving.length === 0) return null;
+    const status = await this.context.control.read('STATUS');
+    return status['history-since'] === 0 ? null : historyLossOfGroups(leaving);
+  }
+
+  private leavingOf(view: ClusterView): number[] {
+    return view.groups.map(({ id }) => id).filter((id) => id > this.goal.groups);
   }
 
   private async record(facts: Facts): Promise<Outcome> {
