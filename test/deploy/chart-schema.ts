@@ -21,6 +21,8 @@ const RESERVED = [
   /^tls-(port|config|servers|peers|replication|auth-clients|(ca-|client-)?(cert|key)-.*)$/,
   /^(maxmemory|memory-limit)$/,
 ];
+/** A data node would not start with `6M`, which can mean minutes or months. */
+const PERIOD = { type: ['string', 'integer', 'null'], pattern: '^(0|[0-9]{1,4}[mhdwyHDWY])$' };
 
 const BOOLEAN = { type: 'boolean' };
 const OBJECT = { type: 'object' };
@@ -184,7 +186,9 @@ function settingsOf(table: SettingsTable): object {
       (table[name] === REMOVED_SETTING || !(name in IGNORED_SETTINGS)) &&
       !RESERVED.some((pattern) => pattern.test(name)),
   );
-  return someOf(Object.fromEntries(names.sort().map((name) => [name, settingOf(table[name])])));
+  return someOf(
+    Object.fromEntries(names.sort().map((name) => [name, name === 'history-keep' ? PERIOD : settingOf(table[name])])),
+  );
 }
 
 /** YAML reads yes and no as booleans, and null takes back the value of an earlier upgrade. */

@@ -50,6 +50,8 @@ export interface Traits {
   readonly hidden?: boolean;
   /** It is accepted, stored and reported, but has no effect. A daemon warns if it is set. */
   readonly inert?: boolean;
+  /** Gives a text the form that every version reads. It also mends a text that only an earlier version accepted. */
+  readonly storedForm?: (text: string) => string;
 }
 
 /** To whom a setting belongs. scopes.ts explains each. */
@@ -190,14 +192,14 @@ export function text(
   initial: string,
   traits: Traits & { readonly check?: (value: string) => string | null },
 ): Setting<string> {
-  const { check } = traits;
+  const { check, storedForm } = traits;
   return {
     ...single<string>(
       initial,
       traits,
       (word) => {
         const reason = check === undefined ? null : check(word);
-        return reason === null ? word : new Refusal(reason);
+        return reason === null ? (storedForm?.(word) ?? word) : new Refusal(reason);
       },
       (value) => value,
     ),

@@ -23,3 +23,12 @@ export function scopeAt(daemon: keyof typeof KNOWN, name: string): Scope | null 
 export function whyNotKept(daemon: keyof typeof KNOWN, name: string): string | null {
   return whyNotShared(name, scopeAt(daemon, name));
 }
+
+/**
+ * A value of a data node's setting in the form that every version reads. It is for a value that was checked when it was
+ * given, perhaps by an earlier version: that took `history-keep 6M` for minutes, which is now refused.
+ */
+export function storedValueOf(name: string, text: string): string {
+  const row = KNOWN.server.canonicalName(name);
+  return row === null ? text : (SERVER_ROWS[row as keyof typeof SERVER_ROWS].traits.storedForm?.(text) ?? text);
+}

@@ -2,6 +2,7 @@
  * The settings of a node: its configuration file, and what differs between two specs.
  */
 import { quote } from '../../base';
+import { storedValueOf } from '../../parts/settings';
 import { tlsDirectivesOf } from './node-tls';
 import type { NodeSpec } from './protocol';
 
@@ -42,14 +43,15 @@ export function configurationText(spec: NodeSpec, address: string, directory: st
     ...tlsDirectivesOf(spec, directory),
   };
   const lines = Object.entries(directives).map(
-    ([name, words]) => `${name} ${words.map((word) => quote(Buffer.from(word))).join(' ') || '""'}\n`,
+    ([name, words]) =>
+      `${name} ${words.map((word) => quote(Buffer.from(storedValueOf(name, word)))).join(' ') || '""'}\n`,
   );
   return `# Written by the program that supervises this node, which overwrites changes.\n${lines.join('')}`;
 }
 
 /** Returns the value as CONFIG SET takes it, or '' if the spec has none. */
 export function settingOf(spec: NodeSpec, name: string): string {
-  return Object.hasOwn(spec.settings, name) ? spec.settings[name].join(' ') : '';
+  return Object.hasOwn(spec.settings, name) ? storedValueOf(name, spec.settings[name].join(' ')) : '';
 }
 
 /** Returns the new and changed directives with their values. */

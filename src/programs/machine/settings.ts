@@ -44,8 +44,8 @@ function peersFault(peers: readonly string[]): string | null {
 }
 
 function period(initial: string, endless: 'never' | 'forever', does: string) {
-  const { message, pattern } = periodRule(endless);
-  return text(initial, { check: (given) => (pattern.test(given) ? null : message), does });
+  const { faultOf, storedForm } = periodRule(endless);
+  return text(initial, { check: faultOf, storedForm, does });
 }
 
 const { loglevel, 'log-format': logFormat } = daemonSettings();

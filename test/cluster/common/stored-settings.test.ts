@@ -56,6 +56,17 @@ test.each(Object.keys(MISHAPS).slice(0, rounds(1, 9)))('appendonly holds before 
   }),
 );
 
+test('a period is kept in days, and a 6M that version 0.6.0 has stored stays six minutes', () =>
+  play({ files: 'everysec', priorities: [100, 100] }, async (stage) => {
+    await keep(stage, { 'history-keep': '4w' });
+    expect(ownersOf(stage)[0].node.controlPlane!.newestView!.common).toMatchObject([{ value: '28d' }]);
+    await restartAlone(stage, ({ disk }) =>
+      replaceFile(disk, FILE, readWhole(disk, FILE).toString().replace('28d', '6M')),
+    );
+    expect(textsAt(ownersOf(stage)[0], 'history-keep')).toEqual(['6m']);
+    await stage.recover();
+  }));
+
 slowTest('an append-only file that the cluster has switched off is not loaded in place of a newer save', () =>
   play({ files: 'everysec', priorities: [100, 100] }, async (stage) => {
     await stage.viaProxy('SET a old');

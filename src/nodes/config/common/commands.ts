@@ -2,7 +2,7 @@
  * The commands for common settings and libraries. api/commands.ts adds them to its table.
  */
 import { COMMON_KINDS } from '../../../slots';
-import { whyNotKept } from '../../../parts/settings';
+import { storedValueOf, whyNotKept } from '../../../parts/settings';
 import type { Declaration } from '../api/commands';
 import { error, operate, printable, propose, refusalText, value, type ConfigReply } from '../api/config-reply';
 import type { ConfigState } from '../state/state';
@@ -58,7 +58,8 @@ function request(state: ConfigState, word: string, fields: Omit<SetCommon, 'does
   if (isOfProxies) return propose({ does: 'set-proxy-setting', name, content });
   const kind = COMMON_KINDS.find((each) => each === word.toLowerCase());
   if (kind === undefined) return error(`ERR the kind is ${COMMON_KINDS.join(', ')} or ${PROXY_SETTING}`);
-  return proposeIfNeeded(state, { does: 'set-common', kind, ...fields });
+  const stored = isNewValue ? storedValueOf(name, content) : content;
+  return proposeIfNeeded(state, { does: 'set-common', kind, ...fields, content: stored });
 }
 
 /** Applications repeat their requests at each start, so those that are needless or refused do not enter the log. */

@@ -65,8 +65,8 @@ export function setForBackups({ machines }: ConfigState, name: ClusterSettingNam
       `REFUSED ${name} is for 'slotcache node'; use 'slotcache clusters set' on the platform, and the values of backup in the chart`,
     );
   if (name === 'backup-keep-last' || /^\d+$/.test(given)) return withInteger(given, 0, set);
-  const { message, pattern } = periodRule(name === 'backup-every' ? 'never' : 'forever');
-  if (!pattern.test(given)) return error(`REFUSED ${name} ${message}`);
+  const fault = periodRule(name === 'backup-every' ? 'never' : 'forever').faultOf(given);
+  if (fault !== null) return error(`REFUSED ${name} ${fault}`);
   const ms = periodMs(given);
   return set(ms === null ? ENDLESS_MINUTES : ms / MINUTE_MS);
 }

@@ -26,6 +26,7 @@ import {
   type Settings,
 } from '../../../base';
 import type { Fields } from '../../../parts/metrics';
+import { storedValueOf } from '../../../parts/settings';
 import { needsRestart, roomText, StoredView } from '../../../parts/views';
 import type { ClusterView, CommonEntry } from '../../../slots';
 import { VIEW_FILE } from '../control/identity';
@@ -132,7 +133,7 @@ export class SharedSettings {
     const values = isCurrent ? stored.values : entries.map(({ name, value }) => [name, decodeUtf8(value)] as const);
     if (values.length === 0 || !this.ownsDirectory()) return;
     this.version = stored?.version ?? 0;
-    for (const [name, text] of values) if (this.keep(name, text)) this.give(name, text, true);
+    for (const [name, text] of values) if (this.keep(name, text)) this.give(name, storedValueOf(name, text), true);
     if (!persistence.usesDirectory) persistence.directoryLock.drop();
     world.log('notice', `These settings have the values of the cluster: ${[...this.kept.keys()].join(', ')}`);
   }
@@ -214,7 +215,7 @@ export class SharedSettings {
         this.applied.set(name, known);
         continue;
       }
-      const refusal = this.take(name, decodeUtf8(entry.value));
+      const refusal = this.take(name, storedValueOf(name, decodeUtf8(entry.value)));
       if (isSame && known.refusal === null)
         this.node.world.log('warning', `${name} has the value of the cluster again: the change here was not kept`);
       const text = this.own.has(name) ? this.textOf(name) : null;

@@ -4,9 +4,22 @@
  * Names, defaults and bounds are Redis'. `skip-unknown-keys` is our own, and so is `rdb-version`: Redis 7.0 refuses
  * files of version 11, although version 10, which every Redis 7 reads, can express the same data.
  */
-import { integer, memory, MIB, ofCluster, ofSetup, ofSupervisor, oneOf, savePoints, text, yesNo } from '../../../base';
+import {
+  integer,
+  memory,
+  MIB,
+  ofCluster,
+  ofSetup,
+  ofSupervisor,
+  oneOf,
+  periodRule,
+  savePoints,
+  text,
+  yesNo,
+} from '../../../base';
 import { fileName, neededFileName, shutdownOptions } from './checks';
 
+const HISTORY_PERIOD = periodRule('0');
 const DEFAULT_SAVE_POINTS = [
   { seconds: 3600, changes: 1 },
   { seconds: 300, changes: 100 },
@@ -82,7 +95,8 @@ export const PERSISTENCE_SETTINGS = {
   ),
   'history-keep': ofCluster(
     text('1d', {
-      check: (value) => (/^(0|\d{1,4}[mhd])$/i.test(value) ? null : 'must be a time such as 30m, 6h or 7d, or 0'),
+      check: HISTORY_PERIOD.faultOf,
+      storedForm: HISTORY_PERIOD.storedForm,
       does: 'How long replaced append-only files stay for `slotcache backups restore --at`, as in `6h` or `7d`; 0 deletes them.',
     }),
   ),

@@ -2,8 +2,9 @@
  * The spec of a cluster as users write it, in a YAML file or as flags: its fields, limits and defaults.
  */
 import * as v from 'valibot';
-import { formatMemory, GIB, inRedisUnits, MIB, parseMemory, type Parsed } from '../../../base';
+import { formatMemory, GIB, inRedisUnits, MIB, parseMemory, periodRule, type Parsed } from '../../../base';
 import { Problem } from '../../../operations';
+import { storedValueOf } from '../../../parts/settings';
 import { DATABASE_MODES, DATABASES_WITH_MODE_MAX, GROUP_MEMBERS_MAX } from '../../../slots';
 import { fields, NAME, wholeNumber } from '../api/inputs';
 import { period } from '../backups/schedule';
@@ -88,6 +89,21 @@ const MODES = v.pipe(
   v.record(v.string(), MODE, MODES_MESSAGE),
 );
 
+/** `6M` must be refused before it is put in lower case. */
+function typedPeriod(endless: 'never' | 'forever') {
+  const { faultOf, message, storedForm } = periodRule(endless);
+  return v.pipe(
+    v.string(message),
+    v.trim(),
+    v.check(
+      (given) => faultOf(given) === null,
+      ({ input }) => faultOf(input)!,
+    ),
+    v.transform(storedForm),
+    period(endless),
+  );
+}
+
 /** Every field but the name may be left out. */
 export const SPEC_FIELDS = {
   name: NAME,
@@ -123,9 +139,9 @@ export const SPEC_FIELDS = {
   /** Whether drills may run. */
   drills: v.exactOptional(YES_OR_NO),
   /** The time between scheduled backups, such as `6h`. There are none with `never`, or without this field. */
-  'backup-every': v.exactOptional(period('never')),
+  'backup-every': v.exactOptional(typedPeriod('never')),
   /** How long they are kept, such as `7d`. They stay with `forever`, or without this field. */
-  'backup-keep': v.exactOptional(period('forever')),
+  'backup-keep': v.exactOptional(typedPeriod('forever')),
   /** Whether clients of Redis Cluster can go straight to the data nodes. */
   'cluster-clients': v.exactOptional(YES_OR_NO),
   /** Whether clients and all links between the nodes use TLS. */
@@ -153,8 +169,8 @@ export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput, keepsD
   const completed = (field: DirectiveField): ClusterSpec['settings'] => {
     const directives = {
       ...defaultsOf(field, base),
-      ...(keepsDirectives && base[field]),
-      ...(given[field] ?? base[field]),
+      ...(keepsDirectives && inStoredForm(base[field])),
+      ...(given[field] ?? inStoredForm(base[field])),
     };
     const misplaced = Object.keys(directives).find((name) => Object.hasOwn(SPEC_FIELDS, name));
     if (misplaced !== undefined) {
@@ -165,7 +181,7 @@ export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput, keepsD
       );
     }
     requireOpen(field, directives);
-    return directives;
+    return inStoredForm(directives);
   };
   const settings = completed('settings');
   const spec = { ...base, ...given, settings };
@@ -183,6 +199,11 @@ export function specOf(base: Omit<ClusterSpec, 'name'>, given: SpecInput, keepsD
       throw new Problem('invalid', `settings.${name}: is more than the ${spec.replicas} replicas of a group`);
   }
   return withPolicy(withTlsFields(spec, given), given);
+}
+
+/** For directives that have been checked, perhaps by an earlier version. */
+function inStoredForm(directives: ClusterSpec['settings'] = {}): ClusterSpec['settings'] {
+  return Object.fromEntries(Object.entries(directives).map(([name, text]) => [name, storedValueOf(name, text)]));
 }
 
 /** A line for each field that differs, such as `groups: 2 -> 3`. Modes are compared with the view instead. */

@@ -4,6 +4,7 @@
  */
 import { decodeUtf8 } from '../../../base';
 import { checkLockOut, restoreControlSettings, type ConfigClient, type Layout, type Setup } from '../../../operations';
+import { storedValueOf } from '../../../parts/settings';
 import { CLUSTER_CLIENTS_RULE } from '../../../slots';
 import { failureOf } from '../failure';
 import { daemonSettingOf, keepSetting } from '../setting-verbs';
@@ -27,7 +28,7 @@ export async function restoreSettings(control: ConfigClient, setup: Setup): Prom
   for (const daemon of ['server', 'proxy'] as const) {
     for (const [name, value] of Object.entries(daemon === 'server' ? setup.commonSettings : setup.proxySettings)) {
       try {
-        const setting = await daemonSettingOf(name, decodeUtf8(value), [daemon]);
+        const setting = await daemonSettingOf(name, storedValueOf(name, decodeUtf8(value)), [daemon]);
         if (setting === null) refused.push(`${name}: this version has no such setting`);
         else await keepSetting(control, setting);
       } catch (error) {
