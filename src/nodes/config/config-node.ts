@@ -34,6 +34,7 @@ import {
   type NumberChange,
   type OwnLog,
 } from '../../parts/peers';
+import { withSender } from '../../parts/documents';
 import { certificateEndOf } from '../../parts/views';
 import { NOBODY } from '../../raft';
 import { defaultProtocolLimits, type ProtocolLimits } from '../../resp';
@@ -301,7 +302,8 @@ export class ConfigNode extends EventEmitter<ConfigNodeEvents> {
 
   private changed(events: readonly ConfigEvent[]): void {
     const { view } = this.plane.state;
-    for (const event of events) this.world.log('notice', `Version ${event.version}: ${event.text} (by ${event.by})`);
+    for (const { by, text, version } of events)
+      this.world.log('notice', `Version ${version}: ${withSender(text, `by ${by}`)}`);
     for (const session of this.sessions) session.offer(events);
     this.emit('view', view, events);
   }

@@ -115,6 +115,15 @@ export function eventSentence(text: string): string {
   return printable(parts.map(sentenceOf).join(' '));
 }
 
+/**
+ * Adds who has caused an event to its text or to its sentence. A command for an undo stays last, because people copy it up to
+ * the end of the line, and a client chooses its own name.
+ */
+export function withSender(event: string, sender: string): string {
+  const at = event.search(/ (UNDO|To undo it, run:) slotcache |$/);
+  return printable(`${event.slice(0, at)} (${sender})${event.slice(at)}`);
+}
+
 function sentenceOf(text: string): string {
   for (const [pattern, sentence] of SENTENCES) {
     const source = pattern.replace(/[()]/g, '\\$&').replaceAll('*', '(.*?)').replaceAll('_', '(\\S+)');

@@ -3,9 +3,18 @@
  */
 export { csvOf, csvOfTable } from './csv';
 export type { Cell, Column, Document, Fact, Section } from './document';
-export { eventSentence } from './event-sentences';
+export { eventSentence, withSender } from './event-sentences';
 export { htmlOf } from './html';
 export { shellWord } from './shell-word';
 export { tableOf, type ColumnOf } from './table';
 export { parseTime, timeText } from './time-text';
-export { bytesText, cellText, countText, durationText, percentText, printable, type Unit } from './units';
+export {
+  bytesText,
+  cellText,
+  countText,
+  durationText,
+  percentText,
+  printable,
+  printableLines,
+  type Unit,
+} from './units';

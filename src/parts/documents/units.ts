@@ -48,6 +48,11 @@ export function printable(text: string): string {
   });
 }
 
+/** Like `printable`, for a text that has its own line ends and tabs. */
+export function printableLines(text: string): string {
+  return text.replace(/[^\r\n\t]+|\r(?!\n)/g, printable);
+}
+
 function scaled(value: number, base: number, names: readonly string[]): string {
   let step = 0;
   while (Math.abs(value) / base ** step >= 999.5 && step < names.length - 1) step++;

@@ -6,7 +6,7 @@ import { closeClients, groupClients, listClients, readEntrances } from '../../op
 import type { ClientList, ClientsContext, ConnectedClient } from '../../operations/clients';
 import { plainOf, type ConfigClient } from '../../operations/control/client';
 import { logIn } from '../../operations/login';
-import { countText, durationText, printable } from '../../parts/documents';
+import { countText, durationText, printable, shellWord } from '../../parts/documents';
 import { EXIT, Failure } from './failure';
 import { checkedAddress, proxyAccessOf, serverAccessOf, type ConfigLogin } from './login';
 import { textOf } from './present';
@@ -103,11 +103,15 @@ function programRowsOf(clients: readonly ConnectedClient[]) {
 function closedText(clients: readonly ConnectedClient[], table: string): string {
   if (clients.length === 0) return "no connection matches; 'slotcache clients' lists all";
   const users = new Set(clients.map(({ user }) => user));
-  const user = users.size === 1 ? printable(clients[0].user) : 'USER';
+  // A name that is not UTF-8 cannot be typed, and a command with a similar name would create another user.
+  const user = users.size === 1 && !clients[0].user.includes('\ufffd') ? clients[0].user : 'USER';
+  const words = user.startsWith('-') ? `-- ${shellWord(user)}` : `${shellWord(user)} --`;
   return `closed ${countText(clients.length)}:
 ${table}
 
-Most clients connect again at once. To keep this one out, stop its program, or change its user, for all who share that:
-  slotcache users set ${user} -- -COMMAND    refuses one command, such as -keys
-  slotcache users set ${user} -- off         refuses new logins; then close the connections again`;
+Most clients connect again at once. To keep this one out, stop its program, or change its user, for all who share that.
+To refuse one command, such as with -keys:
+  slotcache users set ${words} -COMMAND
+To refuse new logins, run this, and then close the connections again:
+  slotcache users set ${words} off`;
 }

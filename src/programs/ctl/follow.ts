@@ -10,7 +10,7 @@ import { realTimers, sleep } from '../../base';
 import type { EventRow } from '../../nodes/config';
 import { Caller, type CallerOptions } from '../../operations/control/caller';
 import { plainOf, type ConfigClient } from '../../operations/control/client';
-import { cellText, eventSentence, printable } from '../../parts/documents';
+import { cellText, eventSentence, withSender } from '../../parts/documents';
 import { textOf } from './present';
 
 const POLL_MS = 250;
@@ -19,7 +19,7 @@ const HISTORY_MAX = 1000;
 
 export function eventsText(events: readonly EventRow[]): string {
   const lineOf = ({ 'at-ms': atMs, by, text }: EventRow): string =>
-    `${cellText(atMs, 'time')}  ${eventSentence(text)} (${printable(by)})`;
+    `${cellText(atMs, 'time')}  ${withSender(eventSentence(text), by)}`;
   return events.map(lineOf).join('\n');
 }
 

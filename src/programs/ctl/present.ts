@@ -6,10 +6,13 @@
  * replies with more fields is therefore shown completely. Only on a terminal is a table made to fit.
  */
 import type { Plain } from '../../operations';
+import { printableLines } from '../../parts/documents';
 
 /** Names of fields that hold a time, in milliseconds since the Unix epoch. */
 const MOMENT = /(^|[a-z-])at-?ms$/i;
 const GAP = '  ';
+/** A command in a sentence. A word in it may have single quotes of its own. */
+const QUOTED_COMMAND = /'(?:slotcache|systemctl|rm|chown|chgrp)(?: '[^']*'|[^'])*'/g;
 const WIDTH = 120;
 /** A table may be a section of a map, and is indented then. */
 const TABLE_WIDTH = WIDTH - GAP.length;
@@ -31,12 +34,17 @@ export function fitTables(isOn: boolean): void {
 /** Indents a paragraph. On a terminal it is also divided into lines. */
 export function wrapped(text: string, indent: string): string {
   const line = new RegExp(`(?=\\S).{1,${WIDTH - indent.length}}(?!\\S)|\\S+`, 'g');
-  return (isFitting ? (text.match(line) ?? []) : [text]).map((each) => indent + each).join('\n');
+  // A shell would run the first line of a broken command by itself, so the blanks of a command are hidden meanwhile.
+  const glued = text.replace(QUOTED_COMMAND, (command) => command.replaceAll(' ', '\0'));
+  const lines = isFitting ? (glued.match(line) ?? []) : [text];
+  return lines.map((each) => indent + each.replaceAll('\0', ' ')).join('\n');
 }
 
 /** Formats a value as text for people, without a final newline. */
 export function textOf(value: Plain): string {
   if (isList(value)) return value.length === 0 ? '(none)' : listText(value);
+  // A whole text is the work of a verb, and may be a document that a program reads.
+  if (typeof value === 'string' && value !== '') return value;
   return isMap(value) ? mapText(value) : cellText('', value);
 }
 
@@ -115,7 +123,7 @@ function cellText(name: string, value: Plain): string {
   }
   if (typeof value === 'boolean') return value ? 'yes' : 'no';
   if (typeof value === 'number' && MOMENT.test(name) && value > 0) return new Date(value).toISOString();
-  return String(value);
+  return printableLines(String(value));
 }
 
 /** Joins rows to lines. Each column is as wide as its widest cell. */

@@ -13,6 +13,7 @@ import { ConfigClient, type Plain } from '../../operations/control/client';
 import { Refusal } from '../../operations/control/refusal';
 import { CONTROL_WORDS, type ControlVerb } from '../../platform/api';
 import { decodeText, readSecretFile, shownWord, VERSION, withoutCredentials } from '../../base';
+import { printableLines } from '../../parts/documents';
 import { joinAddresses, joinOptionAddresses } from './addresses';
 import { EXIT, Failure, failureOf } from './failure';
 import { eventsText, followEvents, pollEvents, showProgress } from './follow';
@@ -61,7 +62,7 @@ export async function runProgram(args: readonly string[], terminal: Terminal, na
   } catch (error) {
     if (error instanceof CommanderError) return error.exitCode === 0 ? EXIT.done : EXIT.usage;
     const { exitCode, message } = failureOf(error);
-    terminal.err(`${program.name()}: ${withChoicesListed(message)}\n`);
+    terminal.err(`${program.name()}: ${withChoicesListed(printableLines(message))}\n`);
     return exitCode;
   }
 }
@@ -306,7 +307,7 @@ function outputOf(terminal: Terminal, common: CommonOptions): Pick<VerbContext, 
   return {
     isJson: common.json === true,
     show: (value, text) => terminal.out(`${common.json === true ? JSON.stringify(value) : textOf(text)}\n`),
-    say: (line) => terminal.err(`${line}\n`),
+    say: (line) => terminal.err(`${printableLines(line)}\n`),
     async confirm({ yes }, { declined, question, yesDoes }) {
       if (yes === true) return;
       if (!terminal.question) throw new Failure(EXIT.usage, `there is no terminal to ask; --yes ${yesDoes}`);

@@ -5,6 +5,7 @@ import { appendFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { inspect } from 'node:util';
 import { CacheError, systemReason, type Log, type LogLevel } from '../../base';
+import { printableLines } from '../../parts/documents';
 
 const MONTHS = ['Jan', 'Feb', 'Mar', 'Apr', 'May', 'Jun', 'Jul', 'Aug', 'Sep', 'Oct', 'Nov', 'Dec'];
 const LEVELS: readonly LogLevel[] = ['debug', 'verbose', 'notice', 'warning'];
@@ -84,12 +85,14 @@ export function makeLog(file: string | null, { values, roleMark, usesOutput }: L
 
 /** One line of the log, with its line end. */
 export function logLine(values: LogContext['values'], level: LogLevel, message: string, roleMark = 'M'): string {
+  const shown = values['hide-user-data-from-log'] === true ? message.replace(USER_DATA, '*redacted*') : message;
   const entry: Entry = {
     pid: process.pid,
     role: roleMark === 'M' ? 'primary' : 'replica',
     timestamp: TIME_FORMATS[values['log-timestamp-format'] ?? 'legacy'](new Date()),
     level,
-    message: values['hide-user-data-from-log'] === true ? message.replace(USER_DATA, '*redacted*') : message,
+    // A message may have a name that a client has chosen, and logs are read in terminals.
+    message: printableLines(shown),
   };
   return `${LINE_FORMATS[values['log-format'] ?? 'legacy'](entry)}\n`;
 }

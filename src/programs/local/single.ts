@@ -14,6 +14,7 @@ import { MINUTE_MS, realTimers } from '../../base';
 import { addressText, Client } from '../../net';
 import { Caller, patientClient } from '../../operations/control/caller';
 import { ConfigClient, plainOf } from '../../operations/control/client';
+import { withSender } from '../../parts/documents';
 import type { PushReply } from '../../resp';
 import { CONSOLE_PORT } from '../ctl/console/verb';
 import type { TcpAddress } from '../ctl/login';
@@ -233,7 +234,7 @@ function followEvents(servers: readonly TcpAddress[], next = 0): void {
     const event = values[1];
     if (values[0] !== 'event' || !(event instanceof Map)) return;
     const text = String(event.get('text'));
-    report(`${text}   (by ${String(event.get('by'))})`);
+    report(withSender(text, `by ${String(event.get('by'))}`));
     if (text.startsWith('SHAPE SET'))
       shaping = shaping.then(() => followShape(servers)).catch(({ message }: Error) => report(message));
   };

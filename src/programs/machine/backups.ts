@@ -9,7 +9,7 @@
 import { ENDLESS_MINUTES, HOUR_MS, MINUTE_MS, periodMs, type World } from '../../base';
 import { FIRST_BACKUP_SHARE, isInFuture, KEPT_COUNT_MIN } from '../../operations/backup/retention';
 import type { Facts } from '../../operations/machines/facts';
-import { durationText, timeText } from '../../parts/documents';
+import { durationText, shellWord, timeText } from '../../parts/documents';
 import type { Trouble } from '../../parts/views';
 import type { BackupJob, BackupOutcome } from './backup-job';
 import { type Card } from './cards';
@@ -110,7 +110,7 @@ export class Backups {
       yield { kind: 'backup-overdue', id: '', problem, remedy };
     }
     if (drop !== undefined && isFirst) {
-      const remedy = `If keys were lost, 'slotcache backups restore ${drop.name} --replace' brings them back, and the next backup ends this problem. If not, run 'slotcache backups accept-drop'.`;
+      const remedy = `If keys were lost, 'slotcache backups restore ${shellWord(drop.name)} --replace' brings them back, and the next backup ends this problem. If not, run 'slotcache backups accept-drop'.`;
       yield { kind: 'backup-shrunk', id: '', problem: drop.text, remedy };
     }
   }

@@ -6,6 +6,7 @@
  * operation is not started if its request id already has an outcome.
  */
 import type { World } from '../../../base';
+import { shellWord } from '../../../parts/documents';
 import { hasDirectPorts, writeProxyAnswer } from '../../../parts/views';
 import { membersOf, votersOf, type NodeId, type RaftNode } from '../../../raft';
 import { TOO_OLD } from '../../../slots';
@@ -292,7 +293,7 @@ export class Operations {
     // The force is for the data of this group. A mistyped address must not take a server from elsewhere.
     const operation = { does: 'add-member', group, member, engine: null, isForced: false, isChecked: true } as const;
     this.addMember(operation, by, '', (verdict) => {
-      const remedy = `, in 'slotcache groups add ${group} ${target} --force'; then repeat this request`;
+      const remedy = `, in 'slotcache groups add ${group} ${shellWord(target)} --force'; then repeat this request`;
       if (verdict.kind === 'error' && verdict.text.startsWith('UNSAFE '))
         answered({ ...verdict, text: verdict.text + remedy });
       else this.host.world.timers.after(0, () => answered(verdict));

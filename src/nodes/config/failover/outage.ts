@@ -1,7 +1,7 @@
 /**
  * Explains why a group has no master, for `slotcache status`, the log, and the reply to a request that cannot end.
  */
-import { timeText } from '../../../parts/documents';
+import { shellWord, timeText } from '../../../parts/documents';
 import { isOnlyCopyLost, knownLossBytes, successionOf, type Copy, type GroupEvidence } from '../../../failover';
 import type { FailoverReport } from '../state/records';
 import type { ConfigState } from '../state/state';
@@ -29,11 +29,12 @@ export function outageOf(
   group: number,
   evidence: GroupEvidence,
   cause: string | null,
-  spare = '<host:port>',
+  spare?: string,
 ): Outage {
   const { awaited, copies, successor } = successionOf(evidence, { sinceMs: -Infinity });
   const best = successor ?? copies.all.at(0);
-  const words = `groups failover ${group} --to ${best?.memberId ?? spare} --force`;
+  const target = best?.memberId ?? spare;
+  const words = `groups failover ${group} --to ${target === undefined ? '<host:port>' : shellWord(target)} --force`;
   if (isOnlyCopyLost(evidence, copies) && best !== undefined) {
     const { id } = evidence.master;
     const loss =

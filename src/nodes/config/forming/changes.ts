@@ -4,6 +4,7 @@
  * The leader has checked a node before it proposes it. The shape and the removals are checked here again, so of a join and
  * a scale-in, the first in the log wins.
  */
+import { shellWord } from '../../../parts/documents';
 import { clusterCan, GROUP_MEMBERS_MAX, GROUPS_MAX, type ClusterView } from '../../../slots';
 import { decideChange } from '../databases/decision';
 import { withSettings } from '../state/cluster-settings';
@@ -77,7 +78,11 @@ export function joinBlocker(state: StateParts, id: string, group: number, ahead 
     );
   if (size >= GROUP_MEMBERS_MAX) return `group ${group} has ${size} members, which is the most`;
   if (formerMembers.some((each) => each.id === id && each.group === group && !each.mayReturn))
-    return advised(state, `it was removed from group ${group}`, `'slotcache nodes admit ${id}' lets it join again`);
+    return advised(
+      state,
+      `it was removed from group ${group}`,
+      `'slotcache nodes admit ${shellWord(id)}' lets it join again`,
+    );
   if (present?.master == null) return null;
   if (present.engine === 'redis') return `group ${group} is of stock servers; choose another group`;
   return present.state === 'serving' || isRepairable(state, group)

@@ -5,6 +5,7 @@
  * last round. In each round the leader asks these nodes for INFO at the addresses that they have named, decides
  * (join-plan.ts), and proposes one command. The requests are kept in memory only, because the next leader gets them too.
  */
+import { shellWord } from '../../../parts/documents';
 import { JOIN_INTERVAL_MS, type JoinAnswer } from '../../../parts/views';
 import type { OperationsHost } from '../api/operations';
 import type { ShapeReply } from '../api/reply-types';
@@ -94,7 +95,7 @@ export class FormingDriver implements ControlPart {
     const member = this.memberIndex.of(state, runId) ?? this.memberIndex.at(state, id);
     if (member?.group.id === group) return UNDECIDED;
     if (member !== null) {
-      const remedy = `'slotcache groups remove ${member.group.id} ${member.id}' lets it change groups`;
+      const remedy = `'slotcache groups remove ${member.group.id} ${shellWord(member.id)}' lets it change groups`;
       return waitFor(`it stays a member of group ${member.group.id}; ${remedy}`);
     }
     const blocker = isFormed(state.view) ? joinBlocker(state, id, group) : null;

@@ -8,6 +8,7 @@
  * and that group gets all slots. Such a cluster takes nobody while any node may have keys that it cannot keep.
  */
 import { groupBy } from '../../../base';
+import { shellWord } from '../../../parts/documents';
 import type { JoinAnswer } from '../../../parts/views';
 import type { NodeInfo } from '../failover/info-reader';
 import { whyUnfitForClients } from '../state/cluster-clients';
@@ -113,7 +114,8 @@ function answerAboutData(context: JoinContext, candidate: Candidate, role: 'mast
     if (!hasKeys || (former?.wasReplica && hasNewerCopy)) return { order: 'discard', reason };
     if (former !== undefined) return { order: 'set-aside', reason };
   }
-  const force = role === 'replica' ? `, or let 'slotcache groups add ${group} ${id} --force' replace them` : '';
+  const force =
+    role === 'replica' ? `, or let 'slotcache groups add ${group} ${shellWord(id)} --force' replace them` : '';
   const remedy = `${EMPTY_IT}${force}. To keep them, run it without config-servers and use 'slotcache import'`;
   return waitFor(advised(state, 'it has keys that the cluster would not keep', remedy));
 }

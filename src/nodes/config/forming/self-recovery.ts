@@ -4,6 +4,7 @@
  * No operator vouches that the former config servers are gone. So each member of that cluster must have asked these ones:
  * a single node with a wrong `config-servers` must not bring its cluster under a second control plane. Nothing is forced.
  */
+import { shellWord } from '../../../parts/documents';
 import { answerOf, type OperationsHost } from '../api/operations';
 import { recover } from '../recovery/request';
 import { memberIdsOf, survey } from '../recovery/survey';
@@ -21,7 +22,7 @@ export function recoverByItself(
   const fail = (reason: string): void =>
     done(
       `${seeds[0]} is of a cluster that these config servers do not know, and cannot recover yet (${reason}). ` +
-        `See 'slotcache configs recover ${seeds[0]}'; for a new cluster, start the nodes with empty directories`,
+        `See 'slotcache configs recover ${shellWord(seeds[0])}'; for a new cluster, start the nodes with empty directories`,
     );
   survey(host, seeds, null, ({ view }) => {
     const missing = memberIdsOf(view).find((id) => !asking.includes(id));

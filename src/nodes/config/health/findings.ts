@@ -7,7 +7,7 @@
  */
 import { groupBy, isFailpointOn } from '../../../base';
 import { diagnoseAny, TOO_MANY_CLIENTS } from '../../../net';
-import { durationText } from '../../../parts/documents';
+import { durationText, shellWord } from '../../../parts/documents';
 import { CLOCK_REMEDY, type FindingKind } from '../../../parts/views';
 import { SLOT_COUNT, type Group } from '../../../slots';
 import type { ClusterStatus } from '../api/cluster-status';
@@ -141,7 +141,7 @@ function* proxyFindings(state: ConfigState, status: ClusterStatus): Iterable<Fin
     if (misfit !== '') {
       yield critical('wrong-node', misfit, 'Remove that cause, or stop the proxy.');
     } else if (renewedMsAgo > SILENT_MS_MAX || (renewedMsAgo < 0 && !reports.isNewLeader)) {
-      const remedy = `Start it, or check its config-servers and config-password. If it will not return, run 'slotcache proxies remove ${address}'.`;
+      const remedy = `Start it, or check its config-servers and config-password. If it will not return, run 'slotcache proxies remove ${shellWord(address)}'.`;
       yield warning('proxy-down', 'It renews no lease.', remedy);
     } else {
       working++;

@@ -121,7 +121,7 @@ function* unmet({ machines }: ConfigState, subject: Subject, fault?: SettingFaul
   if (fault == null) return;
   const { kind, name, reason } = fault;
   const { warning } = about(subject);
-  const forget = `run 'slotcache common unset ${kind} ${name}'`;
+  const forget = `run 'slotcache common unset ${kind} ${shellWord(name)}'`;
   if (!needsRestart(reason))
     return yield warning('setting-refused', `It refuses ${name}: ${reason}.`, `Give another value, or ${forget}.`);
   const host = hostOf(subject.id);

@@ -26,6 +26,7 @@ import {
   type Running,
 } from '../../../operations';
 import { findingText, type Finding } from '../../../nodes/mirror';
+import { shellWord } from '../../../parts/documents';
 import { refusalToSeal } from '../../../parts/external';
 import type { DualWrite } from '../../../slots';
 import { EXIT, Failure } from '../failure';
@@ -72,9 +73,9 @@ export async function importAll(context: VerbContext, words: readonly string[], 
     );
   await shared.stop(false);
   context.say(`This cluster answers now. ${address} keeps its data, and gets no more changes.`);
-  const name = shown['master-name'] === undefined ? '' : ` --master-name ${shown['master-name']}`;
+  const name = shown['master-name'] === undefined ? '' : ` --master-name ${shellWord(shown['master-name'])}`;
   context.say(
-    `The way back, which replaces all keys there: 'slotcache dualwrite start --force --to ${shown.access ? '<its URL>' : address}${name}${shown.skipped ? ' --skip-unknown-keys' : ''}', ` +
+    `The way back, which replaces all keys there: 'slotcache dualwrite start --force --to ${shown.access ? '<its URL>' : shellWord(address)}${name}${shown.skipped ? ' --skip-unknown-keys' : ''}', ` +
       "then 'slotcache dualwrite verify' and 'slotcache dualwrite set-mode target-first'.",
   );
 }
@@ -109,7 +110,7 @@ async function versionOf(context: VerbContext): Promise<number> {
 }
 
 function nextSteps({ feed, mode, source }: Running): string {
-  const end = `slotcache import ${source} --switch`;
+  const end = `slotcache import ${shellWord(source)} --switch`;
   const back = "'slotcache dualwrite set-mode source-first' is the way back";
   if (mode === 'target-first')
     return `This cluster answers, and its changes are copied to ${source}; ${back}. To end that: ${end}`;

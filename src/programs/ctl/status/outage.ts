@@ -8,6 +8,7 @@ import { realTimers, within } from '../../../base';
 import { addressText, type TcpAddress } from '../../../net';
 import { isRefusal } from '../../../operations/control/refusal';
 import { logIn } from '../../../operations/login';
+import { shellWord } from '../../../parts/documents';
 import { infoField, keyCountOf } from '../../../parts/metrics';
 import { EXIT, Failure } from '../failure';
 import { tlsOf, type ConfigLogin } from '../login';
@@ -70,7 +71,7 @@ export function silenceText(silent: readonly string[], holdings: readonly Holdin
     "If they are lost for good, 'slotcache machines recover --force' continues with the machines that answer. That is wrong if the silent ones only cannot be reached from here: they may still serve, and the cluster would be split.",
     ...(survivor === null
       ? []
-      : [`'slotcache backups create FILE --survivor ${survivor}' saves the remaining data first.`]),
+      : [`'slotcache backups create FILE --survivor ${shellWord(survivor)}' saves the remaining data first.`]),
   ].join('\n');
 }
 
