@@ -5,6 +5,9 @@ import { shellWord } from '../../src/parts/documents';
 import { IS_SINGLE } from '../core/mode';
 import { linesOf, wordsOf, type Action, type Field, type Values } from './action';
 
+/** A plain character, an escaped quote, or a text in one of the three kinds of quotes. */
+const WORD_PART = /[\w@%+=:,./-]|\\'|'[^']*'|"[^"]*"|\$'(?:[^'\\]|\\x[\da-f]{2})*'/g;
+
 /** For a POSIX shell, in which every value stays one word. */
 export function commandLine({ fields, flags = [], verb }: Action, values: Values): string {
   const wordsAt = (place: Field['place']): string[] =>
@@ -51,10 +54,16 @@ export function valuesOfCommand({ fields, verb }: Action, line: string): Values 
 
 /** The reverse of `shellWord`, for several words. Null if the text has anything that it does not write. */
 function shellWords(text: string): string[] | null {
-  const part = /[\w@%+=:,./-]+|'([^']*)'|"([^"]*)"|\\(')/g;
-  const words = text.match(/(?:[\w@%+=:,./-]|'[^']*'|"[^"]*"|\\')+/g) ?? [];
-  if (words.join(' ') !== text) return null;
-  return words.map((word) =>
-    word.replace(part, (bare, single?: string, double?: string, quote?: string) => single ?? double ?? quote ?? bare),
-  );
+  const words = text.match(new RegExp(`(?:${WORD_PART.source})+`, 'g')) ?? [];
+  return words.join(' ') === text ? words.map((word) => word.replace(WORD_PART, unquoted)) : null;
+}
+
+function unquoted(part: string): string {
+  if (part.startsWith('$')) return part.slice(2, -1).replace(/(?:\\x..)+/g, textOfBytes);
+  return /^['"]/.test(part) ? part.slice(1, -1) : part.at(-1)!;
+}
+
+function textOfBytes(escapes: string): string {
+  const bytes = Uint8Array.from(escapes.split('\\x').slice(1), (hex) => parseInt(hex, 16));
+  return new TextDecoder('utf-8', { ignoreBOM: true }).decode(bytes);
 }

@@ -34,6 +34,10 @@ test.each([`it's $(x) "y"*`, 'a\\[b*', "it's*", 'x --flush*', '-a*', 'ä UNDO *'
   },
 );
 
+test('a pattern with characters that cannot be printed is decoded', () => {
+  expect(undoOf(String.raw`--match $'a\x1b\xc3\xa4 \x27*'`)!['match']).toBe("a\x1bä '*");
+});
+
 test('a blank at the start of a pattern survives the form', () => {
   expect(completed(undoKeys, undoOf('--match " a*"')!)['match']).toBe('\\ a*');
 });
