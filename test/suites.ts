@@ -59,7 +59,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'nodes/server/embedded': 'cache',
   'nodes/server/persistence': 'append-only failures load-room redis',
   'nodes/server/scripts': 'managed',
-  operations: 'clients dumps',
+  operations: 'clients dumps undo',
   'package/built': 'kill platform start',
   'package/examples': 'examples',
   'parts/replication': 'matrix redis-cli',

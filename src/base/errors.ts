@@ -4,6 +4,8 @@
  * `code` is stable, for programs to check. `message` is for people and, if possible, says what to do. Mistakes
  * of a *client* of a server never raise an exception: the client receives an error reply from a table.
  */
+import { constants } from 'node:os';
+
 export class CacheError extends Error {
   override readonly name = 'CacheError';
 
@@ -53,10 +55,21 @@ export function assert(condition: boolean, message: string): asserts condition {
 /** The text of `strerror` for an error of Node. */
 export function systemReason(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
-  const { code } = error as NodeJS.ErrnoException;
+  const code = systemCode(error);
   const known = code === undefined ? undefined : REASONS[code];
   if (known !== undefined) return known;
   return error.message;
+}
+
+/** Whether a failure of the system, or an error that has one as its cause, says that a disk or a quota is full. */
+export function isDiskFull(error: unknown): boolean {
+  return [error, (error as Error).cause].some((each) => /^(?:ENOSPC|EDQUOT)$/.test(systemCode(each) ?? ''));
+}
+
+/** Node has no name for the error of a quota. */
+function systemCode(error: unknown): string | undefined {
+  const { code, errno } = (error ?? {}) as NodeJS.ErrnoException;
+  return errno === -constants.errno.EDQUOT ? 'EDQUOT' : code;
 }
 
 const REASONS: Readonly<Record<string, string>> = {

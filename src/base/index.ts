@@ -16,6 +16,7 @@ export {
   LimitReached,
   MemoryLimitReached,
   NO_STORE_OF_KEYV_6,
+  isDiskFull,
   systemReason,
   type CacheErrorCode,
 } from './errors';
@@ -126,4 +127,5 @@ export { checkOptions, demand, isPlainObject } from './settings/options';
 export { FLAG, jsonOrNull, objectOf, readJson, TRUE_OR_MISSING, type Parsed } from './json';
 export { openAddon } from './system/addon';
 export { packagePath } from './system/package-path';
-export { DISK_SHARE_MAX, SPARED_MS, surplusOf, type SetAsideData } from './system/surplus';
+export { divideDisk, earlySetsOf, type DiskShares } from './system/disk-rule';
+export { SPARED_MS, surplusOf, type SetAsideData } from './system/surplus';

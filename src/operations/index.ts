@@ -19,7 +19,7 @@ export {
   whyRulesAreLost,
   type Layout,
 } from './backup/layout';
-export { checkRdb, loadRdb, type RdbFile } from './backup/load-rdb';
+export { checkRdb, loadRdb, NOTHING_LOADED, sumOfLoads, type Loaded, type RdbFile } from './backup/load-rdb';
 export {
   beforeDrops,
   contentText,
@@ -35,8 +35,16 @@ export {
   retentionOf,
   type Retained,
 } from './backup/retention';
-export { findShortage, FULL_CACHE_FACTOR, Room, type Shortage } from './backup/room';
-export { completeInfo, evictedKeysOf, hasKeys, restore, type RestoreContext } from './backup/restore';
+export { FULL_CACHE_FACTOR, Room, roomFor, type Shortage } from './backup/room';
+export {
+  completeInfo,
+  evictedKeysOf,
+  hasKeys,
+  restore,
+  slotFinderOf,
+  type RestoreContext,
+  type Restored,
+} from './backup/restore';
 export { restoreControlSettings, setupIn, type Setup } from './backup/setup';
 export { seriesShelf } from './backup/shelves';
 export { findSurvivors } from './backup/survivors';
@@ -60,8 +68,13 @@ export type { ChangeRequest } from './control/requests';
 export { refuseStrays } from './control/strays';
 export { awaitDaemons, whyNoRoom, type SettingChanges } from './control/setting-checks';
 export { rebuild, type RebuildOptions, type Source } from './history/rebuild';
-export { readHistories, secondText, sourcesAt, type HistoryContext } from './history/sources';
-export { loadAll, prepareUndo } from './history/undo';
+export { readHistories, secondText, type HistoryContext } from './history/members';
+export { partsOfFiles } from './history/parts';
+export { preparePast } from './history/past';
+export { RestoreRecord } from './history/record';
+export { scratchIn } from './history/scratch';
+export { pastAt } from './history/sources';
+export { prepareUndo, type PreparedUndo, type UndoOptions } from './history/undo';
 export { accessFinding, isObstacle, leftToMirror, LOGIN_REFUSED, survey, tryAccess } from './import/check';
 export {
   asRunning,

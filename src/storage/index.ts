@@ -6,6 +6,7 @@ export { ANNOTATION, AofReader, COMMAND } from './aof/reader';
 export {
   firstSecondOf,
   HISTORY_FOLDER,
+  RESTORED_FILE,
   HISTORY_LISTING,
   HISTORY_READ_BYTES,
   placementOf,
@@ -113,7 +114,7 @@ export { KEEP_EXPIRY, Strings } from './strings';
 export { compareBytes } from './structures/members';
 export { LOOKAHEAD_MAX } from './tables/lookahead';
 export { HASH_LIMIT } from './tables/tables';
-export type { Packing, ValueType } from './value-type';
+export type { ExpiringFields, Packing, ValueType } from './value-type';
 export { Ghosts } from './victims/ghosts';
 export {
   BURST_EPOCHS,

@@ -8,7 +8,7 @@ import { createServer, type AddressInfo, type Socket } from 'node:net';
 import { dirname, join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { CacheError, realTimers, realWorld, replaceFileLater, type World } from '../../src/base';
-import { snapshotOf, type NodeLogin, loadRdb } from '../../src/operations';
+import { logIn, snapshotOf, type NodeLogin, loadRdb } from '../../src/operations';
 import { connectTo } from '../harness/daemon';
 import { makeFolder } from '../harness/folder';
 import { until } from '../harness/until';
@@ -45,9 +45,11 @@ async function backupOf(...lines: string[]): Promise<{ path: string; sha256: str
   return backUp(source);
 }
 
+const binaryClient = (port: number) => logIn(realTimers, at(port), { protocol: 2, binary: true, limitMs: 10_000 });
+
 async function newCluster(ofProxy: Settings = {}, ofServers: Settings = {}) {
   const groups = await startPeers(3, ofServers);
-  const target = await connectTo((await startProxy(groups, ofProxy)).port);
+  const target = await binaryClient((await startProxy(groups, ofProxy)).port);
   onTestFinished(() => target.close());
   return { groups, target };
 }
@@ -116,15 +118,18 @@ test('all types go from a replica into three groups, also a second time', async 
   const { groups, target } = await newCluster();
   for (let round = 0; round < 2; round++) {
     const shares: number[] = [];
-    expect(await loadRdb(world, file, target, never, (share) => shares.push(share))).toEqual({ keys: 1018 });
+    expect(await loadRdb(world, file, target, never, (share) => shares.push(share))).toEqual({
+      keys: 1018,
+      kept: 0,
+      failure: '',
+    });
     expect(shares).toEqual([...shares].sort((a, b) => a - b));
     expect(shares.at(-1)).toBe(1);
   }
   expect(await contentsOf(groups)).toEqual(expected);
   expect(await target.command('HPEXPIRETIME', 'hash600', 'FIELDS', 2, 'field1', 'field2')).toEqual([9e12, -1]);
-  expect(await target.command('XPENDING', 'stream', 'readers')).toEqual(
-    await master.say('XPENDING', 'stream', 'readers'),
-  );
+  const pending = ['XPENDING', 'stream', 'readers'];
+  expect(String(await target.command(...pending))).toBe(String(await master.say(...pending)));
   for (const group of groups) expect(String(await group.say('FCALL', 'hello', '0'))).toBe('hello');
 });
 
@@ -135,25 +140,31 @@ test('large values go in parts, and a load that was interrupted within one can b
   await source.say('SADD', 'set', ...words(9000));
   await source.say('HSET', 'hash', ...words(18_000));
   await source.say('ZADD', 'sorted', ...words(18_000));
-  await say(source, ...words(600).map((i) => `XADD stream 1-${i} a b`), 'EXPIRE list 1000');
+  await say(source, ...words(600).map((i) => `XADD stream 1-${i} a ${'b'.repeat(2000)}`), 'EXPIRE list 1000');
   await say(source, 'XGROUP CREATE stream readers 0', 'XREADGROUP GROUP readers one COUNT 3 STREAMS stream >');
   // Only a RESTORE keeps an entry pending that was deleted.
   await say(source, 'XDEL stream 1-0');
   const file = await backUp(source);
   const { groups, target } = await newCluster();
-  const { calls } = vi.spyOn(target, 'pipeline').mock;
-  const sent = () => calls.flatMap(([commands]) => commands.map(([name]) => String(name)));
-
   const control = new AbortController();
-  const interrupt = () => sent().includes('RPUSH') && control.abort(new Error('cancelled'));
-  await expect(loadRdb(world, file, target, control.signal, interrupt)).rejects.toThrow('cancelled');
-  expect(await target.command('LLEN', 'list')).toSatisfy((length: number) => length > 0 && length < 3000);
+  const send = target.pipeline.bind(target);
+  const { calls } = vi.spyOn(target, 'pipeline').mockImplementation((commands) => {
+    if (sent().includes('RPUSH')) control.abort(new Error('cancelled'));
+    return send(commands);
+  }).mock;
+  const sent = (): string[] => calls.flatMap(([commands]) => commands.map(([name]) => String(name)));
 
-  expect(await loadRdb(world, file, target, never, () => {})).toEqual({ keys: 5 });
+  await expect(loadRdb(world, file, target, control.signal, () => {})).rejects.toThrow('cancelled');
+  expect(await target.command('EXISTS', 'list')).toBe(0);
+  const [hidden] = (await target.command('KEYS', 'slotcache:restoring:*')) as Buffer[];
+  expect(await target.command('TTL', hidden)).toBeGreaterThan(0);
+  await target.command('DEL', hidden);
+
+  expect(await loadRdb(world, file, target, never, () => {})).toEqual({ keys: 5, kept: 0, failure: '' });
   expect(sent()).toEqual(expect.arrayContaining(['SADD', 'HMSET', 'ZADD', 'XADD']));
   expect(await contentsOf(groups)).toEqual(await contentsOf([source]));
   const pending = ['XPENDING', 'stream', 'readers'];
-  expect(await target.command(...pending)).toEqual(await source.say(...pending));
+  expect(String(await target.command(...pending))).toBe(String(await source.say(...pending)));
 });
 
 test.each(['an unknown outcome', 'a lost connection', 'a part that runs twice', 'an eviction'])(
@@ -167,19 +178,19 @@ test.each(['an unknown outcome', 'a lost connection', 'a part that runs twice', 
     const { port } = await startProxy(groups);
     let batches = 0;
     const connect = async () => {
-      const client = await connectTo(port);
+      const client = await binaryClient(port);
       const send = client.pipeline.bind(client);
       client.pipeline = async (commands) => {
         const replies = await send(commands);
-        if (String(commands[0][0]) !== 'RPUSH' || ++batches !== 3) return replies;
+        if (String(commands[0]?.[0]) !== 'RPUSH' || ++batches !== 3) return replies;
         if (fault === 'an unknown outcome') replies[0] = new CacheError('REPLY', 'UNKNOWNOUTCOME the server was lost');
         else if (fault === 'a lost connection') await client.close();
-        else await send(fault === 'an eviction' ? [['DEL', 'list']] : commands);
+        else await send(fault === 'an eviction' ? [['DEL', commands[0][1]]] : commands);
         return replies;
       };
       return client;
     };
-    expect(await loadRdb(world, file, connect, never, () => {})).toEqual({ keys: 3 });
+    expect(await loadRdb(world, file, connect, never, () => {})).toEqual({ keys: 3, kept: 0, failure: '' });
     expect(batches).toBeGreaterThan(3);
     expect(await contentsOf(groups)).toEqual(await contentsOf([source]));
   },
@@ -189,10 +200,9 @@ test('a cache that is smaller than a list does not keep a part of it', async () 
   const [source] = await startPeers(1);
   await source.say('RPUSH', 'list', ...Array.from({ length: 5000 }, (_, i) => String(i).padEnd(1000, '.')));
   const { target } = await newCluster({}, { maxmemory: '2mb', 'maxmemory-policy': 'allkeys-lru' });
-  const log = vi.fn();
-  await loadRdb({ ...world, log }, await backUp(source), target, never, () => {});
-  expect(await target.command('EXISTS', 'list')).toBe(0);
-  expect(log).toHaveBeenLastCalledWith('warning', expect.stringContaining('leaves out the key "list"'));
+  const { failure } = await loadRdb(world, await backUp(source), target, never, () => {});
+  expect(await target.command('DBSIZE')).toBe(0);
+  expect(failure).toContain('refused the key "list"');
 });
 
 test('a value of few but long elements goes in parts too, as do its neighbours', async () => {
@@ -221,8 +231,7 @@ test('keys and fields that have expired since the backup stay away', async () =>
     ...['half', 'whole'].map((key) => `HPEXPIREAT ${key} ${endMs} FIELDS 1 a`),
   );
   const { target } = await newCluster();
-  // An interrupted attempt may have left a key without its expiry.
-  await target.command('SET', 'gone', 'x');
+  await target.command('HSET', 'whole', 'new', 1);
   await until(() => Date.now() > endMs);
   await loadRdb(world, file, target, never, () => {});
   expect(
@@ -233,7 +242,7 @@ test('keys and fields that have expired since the backup stay away', async () =>
         ['HKEYS', 'half'],
       ]),
     ),
-  ).toBe('0,,b');
+  ).toBe('0,new,b');
 });
 
 test('keys of unknown types are skipped on request', async () => {
@@ -242,7 +251,11 @@ test('keys of unknown types are skipped on request', async () => {
   writeFileSync(file.path, bytes);
   const { target } = await newCluster();
   await expect(loadRdb(world, file, target, never, () => {})).rejects.toThrow('skip-unknown-keys');
-  expect(await loadRdb(world, { ...file, skipsUnknownKeys: true }, target, never, () => {})).toEqual({ keys: 1 });
+  expect(await loadRdb(world, { ...file, skipsUnknownKeys: true }, target, never, () => {})).toEqual({
+    keys: 1,
+    kept: 0,
+    failure: '',
+  });
 });
 
 test('a damaged file is refused before anything is sent', async () => {
@@ -263,7 +276,7 @@ test('what the cluster refuses is an error, and so is an abort', async () => {
   expect(String(await narrow.target.command('GET', 'a'))).toBe('0');
 
   const full = await newCluster({}, { maxmemory: '1' });
-  await expect(loadRdb(world, file, full.target, never, () => {})).rejects.toThrow('refused the key "a": OOM');
+  expect((await loadRdb(world, file, full.target, never, () => {})).failure).toMatch(/^2 keys .*the key "a": OOM/);
 
   const control = new AbortController();
   const loading = loadRdb(world, file, full.target, control.signal, () => control.abort(new Error('cancelled')));
@@ -276,7 +289,11 @@ test('a snapshot also comes from a file of the server, with a password', async (
   const path = newPath();
   await expect(fetchRdb(world, at(source.port, 'wrong'), path, never)).rejects.toThrow('refused AUTH: WRONGPASS');
   const { sha256 } = await fetchRdb(world, at(source.port, 'secret'), path, never);
-  expect(await loadRdb(world, { path, sha256 }, (await newCluster()).target, never, () => {})).toEqual({ keys: 1 });
+  expect(await loadRdb(world, { path, sha256 }, (await newCluster()).target, never, () => {})).toEqual({
+    keys: 1,
+    kept: 0,
+    failure: '',
+  });
 });
 
 test.each<[string, RegExp, (socket: Socket, control: AbortController) => void]>([

@@ -5,8 +5,7 @@ import { afterEach, expect, test, vi } from 'vitest';
 import { Bytes, MIB, Random, realFiles, realWorld, silentLog } from '../../src/base';
 import { commands, FLAG_BLOCKING } from '../../src/commands';
 import { rebuild } from '../../src/operations';
-import { cutAt } from '../../src/operations/history/timeline';
-import { secondOf } from '../../src/programs/ctl/dump/undo';
+import { cutsAt } from '../../src/operations/history/timeline';
 import { Digests, forEachKey, type Keyspace } from '../../src/storage';
 import type { SimulatedDisk } from '../../src/testing/disk';
 import { randomSentence } from '../fuzz/sentences';
@@ -74,7 +73,8 @@ test('the history outlasts rewrites and restarts, expires, and goes with 0', asy
   expect(spansOf(stored)).toEqual(['1-10', '11-20', '21-30']);
   await stored.reaches('slotcache_history_since', String(SECOND + 1));
   pass(86_400 - 15);
-  await stored.reaches('slotcache_history_since', String(SECOND + 11));
+  await stored.reaches('slotcache_history_since', String(SECOND + 15));
+  await vi.waitUntil(() => spansOf(stored)[0] === '15-20', SOON);
   await stored.say('CONFIG SET history-keep 0');
   await vi.waitUntil(() => disk.list('/data/slotcache-history').length === 0, SOON);
   expect([spansOf(stored), await stored.info('slotcache_history_since')]).toEqual([[], '0']);
@@ -100,7 +100,7 @@ test('a crash at any step of a rewrite leaves the former second in the history',
     const { history } = (await startOn(left)).node.persistence;
     const [{ files, id }] = history.list().sets;
     const paths = files.slice(1).map(({ name }) => history.pathOf(id, name)!);
-    expect(cutAt(left, paths, SECOND + 3, [], false), `after ${steps} steps`).not.toBeNull();
+    expect(cutsAt(left, paths, { second: SECOND + 3 }, [], false), `after ${steps} steps`).toHaveLength(1);
     await endAll().catch(() => undefined);
   }
 });
@@ -114,7 +114,7 @@ test('a fraction stops just before the flush in that second, and is ignored in o
   }
   const { path } = stored.node.persistence.appendOnly.directory.parts[1];
   const commandsAt = (at: number) => {
-    const bytes = Buffer.alloc(cutAt(disk, [path], SECOND + at, [], true)!.logs[0].end);
+    const bytes = Buffer.alloc(cutsAt(disk, [path], { second: SECOND + at }, [], true)[0].logs[0].end);
     disk.open(path).read(bytes, 0, bytes.length, 0);
     return (
       String(bytes)
@@ -193,7 +193,7 @@ test.each(seedsUpTo(rounds(2, 12)))('a replay in many parts gives each past seco
       .sets.filter(({ from }) => from <= at)
       .at(-1)!;
     const [base, ...increments] = files.map(({ name }) => history.pathOf(id, name)!);
-    const { logs } = cutAt(realFiles, increments, at, [], id === 0)!;
+    const [{ logs }] = cutsAt(realFiles, increments, { second: at }, [], id === 0);
     const pattern = pick([null, 's*', '*[12]']);
     const found: string[] = [];
     for await (const { keyspace } of rebuild(
@@ -206,16 +206,3 @@ test.each(seedsUpTo(rounds(2, 12)))('a replay in many parts gives each past seco
     expect(found.sort()).toEqual(wanted.filter((line) => matches.test(line)).sort());
   }
 });
-
-test.each([
-  ['90s', '2030-03-17T17:45:10Z'],
-  ['10m', '2030-03-17T17:36:40Z'],
-  ['2030-01-31T14:20:05Z', '2030-01-31T14:20:05Z'],
-  ['2030-01-31 14:20:05.5 UTC', '2030-01-31T14:20:05.5Z'],
-  ['2030-01-31T14:20+02:00', '2030-01-31T12:20:00Z'],
-  ['2030-01-31 14:20', '2030-01-31T14:20:00'],
-])('--at %s is %s', (text, time) => expect(secondOf(text, SECOND * 1000)).toBe(Date.parse(time) / 1000));
-
-test.each(['', '10', 'yesterday', '25:00', '2030-02-30', '-5m'])('--at %j is refused', (text) =>
-  expect(() => secondOf(text, SECOND * 1000)).toThrow('--at needs a time'),
-);

@@ -8,12 +8,11 @@ import { afterAll, beforeAll, beforeEach, expect, test, vi } from 'vitest';
 import { realWorld } from '../../src/base';
 import { addressOf } from '../../src/net';
 import { backUp, ConfigClient, plainOf } from '../../src/operations';
-import type { Child } from '../harness/child';
 import { Cluster } from '../harness/cluster';
 import { build, endAll, ROOT } from '../harness/daemon';
 import { makeFolder } from '../harness/folder';
 import { askOf } from '../harness/node';
-import { insist, PATIENCE_MS, sleep, until } from '../harness/until';
+import { insist, PATIENCE_MS, until } from '../harness/until';
 
 const KEYS = 60_000;
 const WHOLE = `restored ${KEYS.toLocaleString('en-US')} keys\n`;
@@ -46,42 +45,25 @@ beforeEach(() => say('FLUSHALL'));
 afterAll(() => cluster.stop().then(endAll));
 
 /** The restore is held while the fault happens, so that it cannot end first. */
-async function restoreDuring(fault: () => Promise<unknown>, afterwards?: (run: Child) => Promise<void>) {
+async function restoreDuring(fault: () => Promise<unknown>) {
   const run = cluster.startCachectl('backups', 'restore', dump);
   await until(async () => !run.isAlive || Number(await say('DBSIZE')) > 2000);
   void run.kill('SIGSTOP');
   expect(await say('DBSIZE'), run.log).toBeLessThan(KEYS);
   await fault().finally(() => void run.kill('SIGCONT'));
-  await afterwards?.(run);
   await run.ended;
   expect(run.stdout, run.stderr).toBe(WHOLE);
   expect(await say('DBSIZE')).toBe(KEYS);
   return run;
 }
 
-test('it starts over when a new master lacks acknowledged keys', async () => {
+test('it sends keys again when a new master lacks acknowledged keys', async () => {
   const [master, replica] = cluster.membersOf(1);
   await askOf(replica, ['CONFIG', 'SET', 'masterauth', 'wrong']);
   await askOf(replica, ['CLIENT', 'KILL', 'TYPE', 'master']);
   const { stderr } = await restoreDuring(() => master.kill());
-  expect(stderr).toContain('starts over');
+  expect(stderr).toContain('sent again');
   await askOf(replica, ['CONFIG', 'SET', 'masterauth', '']);
-  await master.start();
-  await cluster.untilHealthy();
-});
-
-test('it does not end while a replica lacks the keys', async () => {
-  const [master, replica] = cluster.membersOf(2);
-  await restoreDuring(
-    () => replica.freeze(),
-    async (run) => {
-      await until(async () => (await say('DBSIZE')) === KEYS);
-      await sleep(1500);
-      expect(run.isAlive, run.log).toBe(true);
-      await master.kill();
-      replica.thaw();
-    },
-  );
   await master.start();
   await cluster.untilHealthy();
 });

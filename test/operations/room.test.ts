@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { loadRdb, Room } from '../../src/operations';
 import { connect, realWorld, startServer } from '../../src/public';
+import { connectTo } from '../harness/daemon';
 import { makeFolder } from '../harness/folder';
 import { ctlOf } from '../nodes/mirror/stage';
 
@@ -24,6 +25,7 @@ async function serverWith(policy: 'noeviction' | 'allkeys-lru', settings: object
   const address = `127.0.0.1:${server.port}`;
   return {
     client,
+    connectBinary: () => connectTo(server.port),
     fill: (prefix: string, count: number, bytes = VALUE_BYTES) =>
       client.pipeline(Array.from({ length: count }, (_, i) => ['SET', `${prefix}${i}`, randomBytes(bytes)])),
     save: () => client.command('SAVE').then(() => join(dir, 'dump.rdb')),
@@ -80,14 +82,14 @@ test('--only-missing overwrites no key, and needs room only for the missing ones
 });
 
 test('a key that is created after the preview of --only-missing stays, also if its old value is large', async () => {
-  const { client, save } = await serverWith('noeviction');
+  const { client, connectBinary, save } = await serverWith('noeviction');
   await client.pipeline([
     ['MSET', 'text', 'old', 'gone', 'old'],
     ['RPUSH', 'queue', ...LONG],
   ]);
   const path = await save();
   await client.pipeline([['FLUSHALL'], ['SET', 'text', 'new'], ['RPUSH', 'queue', 'new']]);
-  await loadRdb(realWorld(), { path, onlyMissing: true }, client, new AbortController().signal, () => {});
+  await loadRdb(realWorld(), { path }, connectBinary, new AbortController().signal, () => {}, { isEmpty: true });
   expect(await client.command('MGET', 'text', 'gone')).toEqual(['new', 'old']);
   expect(await client.command('LRANGE', 'queue', 0, -1)).toEqual(['new']);
 });

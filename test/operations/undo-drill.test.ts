@@ -17,6 +17,7 @@ import { makeFolder } from '../harness/folder';
 import { askOf, infoOf, type Node } from '../harness/node';
 import { insist, PATIENCE_MS, sleep } from '../harness/until';
 import { rounds } from '../rounds';
+import { wordsOf } from './undo-stage';
 
 type State = Map<string, { payload: Buffer; expiry: number }>;
 
@@ -211,7 +212,7 @@ test('a restore shows what it would do, and can be undone', async () => {
   expect(asked.log).toContain('they lose their later writes');
   expect(differences(await readState(), before)).toEqual([]);
   const { undo, ...outcome } = await restore(second, '--match', 'cart:*', '--flush');
-  expect(outcome).toEqual({ keys: 3, evicted: 0, return: 1, change: 1, same: 1, go: 1 });
+  expect(outcome).toEqual({ keys: 3, kept: 0, evicted: 0, return: 1, change: 1, same: 1, go: 1 });
   await cluster.cachectl(...undo.replaceAll('"', '').split(' ').slice(1), '--yes');
   expect(differences(await readState(), before)).toEqual([]);
 });
@@ -227,6 +228,37 @@ test('the command in the event of a flush brings back even the last write', asyn
   await cluster.cachectl('backups', 'restore', '--at', at, '--yes');
   expect(differences(await readState(), before)).toEqual(['0 last']);
 });
+
+test('a printed undo goes on after a failover, and loses no write of a client', async () => {
+  const names = Array.from({ length: 40_000 }, (_, i) => `counter:${i}`);
+  await send(2, [...names.map((name) => ['SET', name, 1000]), ['RPUSH', 'queue', ...names]]);
+  await send(2, [['FLUSHDB']]);
+  const command = await insist(
+    'the flush is an event',
+    async () => /run: (.*--database 2.*)/.exec(await cluster.cachectl('events'))?.[1],
+  );
+  const run = cluster.startCachectl(...wordsOf(command), '--yes');
+  await insist('some keys are back', async () => Number((await send(2, [['DBSIZE']]))[0]) > 1000);
+  void run.kill('SIGSTOP');
+  const [back] = (await send(2, [['KEYS', 'counter:*']])) as Buffer[][];
+  expect(back.length).toBeLessThan(names.length);
+  await send(2, [...back.slice(1).map((name) => ['INCR', name]), ['DEL', back[0]]]);
+  const master = await cluster.masterOf(1);
+  await master.kill('SIGKILL');
+  void run.kill('SIGCONT');
+  expect((await run.ended).code, run.log).toBe(0);
+  const [length, ...values] = await send(2, [['LLEN', 'queue'], ...names.map((name) => ['GET', name])]);
+  const countOf = (value: string): number => values.filter((each) => String(each) === value).length;
+  expect([length, ...['null', '1001', '1000'].map(countOf)]).toEqual([
+    40_000,
+    1,
+    back.length - 1,
+    40_000 - back.length,
+  ]);
+  await send(2, [['FLUSHDB']]);
+  await master.start();
+  await cluster.untilHealthy();
+}, 120_000);
 
 test('a dump of a past second restores it, also in part', async () => {
   const [second, then] = [...model][3];

@@ -9,6 +9,7 @@
 import type { Files } from '../files';
 import { sum } from '../lists';
 import { DAY_MS, HOUR_MS } from '../units';
+import { DISK_SHARE_MAX } from './disk-rule';
 
 export interface SetAsideData {
   /** The node that has had them. */
@@ -22,7 +23,6 @@ export interface SetAsideData {
 }
 
 export const SPARED_MS = 30 * DAY_MS;
-export const DISK_SHARE_MAX = 1 / 4;
 
 /**
  * Returns those that must be deleted.

@@ -97,10 +97,10 @@ export const SLOTCACHE_COMMANDS = {
     cost: 'O(1)',
   },
   'SLOTCACHE HISTORY': {
-    usage: '[set name offset]',
+    usage: '[text ...]',
     flags: 'admin noscript no_multi stale',
     reply: 'any',
-    does: 'Lists the append-only files from which past seconds can be restored, as JSON; or returns a piece of one.',
+    does: 'Lists the append-only files from which past seconds can be restored, as JSON. With a set, a name and an offset, it returns a piece of one. With a second and hashes, it records the keys that a restore has changed.',
     since: '7.2.0',
     notInRedis: true,
     cost: 'O(N) in the files',

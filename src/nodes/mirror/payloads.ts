@@ -64,10 +64,13 @@ export class Payloads {
   /** Returns null if the payloads differ, and one of them cannot be read. */
   areEqual(a: Buffer, b: Buffer): boolean | null {
     if (areSameBodies(a, b)) return true;
-    const [first, second] = [a, b].map((each) =>
-      this.decoded(each, (database, record) => this.digestOf(database, record)),
-    );
+    const [first, second] = [a, b].map((each) => this.digestOf(each));
     return first === null || second === null ? null : first === second;
+  }
+
+  /** It is the same for equal values. Returns null if the payload cannot be read. */
+  digestOf(payload: Buffer): string | null {
+    return this.decoded(payload, (database, record) => this.digestOfRecord(database, record));
   }
 
   /** The modules write numbers and escapes in their own ways, so texts that differ are compared as values. */
@@ -76,7 +79,7 @@ export class Payloads {
   }
 
   /** Adds up two hashes of each element, which needs no memory and does not depend on their order. */
-  private digestOf(database: Database, record: number): string {
+  private digestOfRecord(database: Database, record: number): string {
     const { types } = this.keyspace;
     const type = types.of(record);
     let low = 0;

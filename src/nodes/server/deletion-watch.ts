@@ -7,10 +7,12 @@
  * synchronisation), so in each second a drop grows by no more than DEL and UNLINK have deleted. New keys reduce it, so a
  * queue that is filled as fast as it is emptied has none.
  *
+ * Each of these makes the history spare the files that can undo it. A replica does only that, and for the commands of its master.
+ *
  * Some applications flush in a loop. So each period lists only a few deletions at once, and sums up the others at its
  * end. The periods follow the time of day, so all masters end them together, and their sums become one event.
  */
-import { MINUTE_MS, sum } from '../../base';
+import { MINUTE_MS, SECOND_MS, sum } from '../../base';
 import { addressText } from '../../net';
 import { eventSentence, printable } from '../../parts/documents';
 import {
@@ -26,6 +28,7 @@ import {
   type SenderNote,
 } from '../../parts/views';
 import type { DataNode } from './data-node';
+import { DeletedNames } from './deleted-names';
 import type { NodeCall } from './node-call';
 
 /** A drop is sharp if it takes this share of the keys within `withinMs`, and at least `keysMin` keys. */
@@ -42,7 +45,7 @@ const AT_ONCE_MAX = { ofSender: 5, beforeSmall: 15, beforeLarge: 30 };
 const SENDERS_MAX = 16;
 const LISTED_MS = 10 * MINUTE_MS;
 
-type Facts = Pick<Deletion, 'command' | 'pattern' | 'sender' | 'keys' | 'atMs'>;
+type Facts = Pick<Deletion, 'command' | 'databases' | 'pattern' | 'sender' | 'keys' | 'atMs'>;
 
 export class DeletionWatch {
   /** The sharp drops since the start, including those by a flush. */
@@ -60,23 +63,34 @@ export class DeletionWatch {
   private before = { keys: 0, removedKeys: 0, firstDeleteMs: Infinity };
   private drop: { keys: number; readonly ofKeys: number; readonly atMs: number; grownMs: number } | null = null;
   private readonly credits = new Map<string, { readonly sender: Sender; keys: number }>();
+  private readonly names = new DeletedNames();
+  /** Whether commands of a master or of a file have added to the drop. Expiry and eviction are among those. */
+  private isReplayed = false;
 
   constructor(private readonly node: DataNode) {}
 
   /** Must be called before a flush or a swap of so many keys. */
   flushing({ isReplay, keyspace, session }: NodeCall, command: string, keys: number): void {
-    if (isReplay || keys === 0) return;
+    if (keys === 0) return;
+    const { history, times } = this.node.persistence;
+    history.noteDeletion(keys);
+    if (isReplay) return;
     if (!command.startsWith('SWAPDB') && isSharp(keys, this.keyCount)) this.sharpDrops++;
     const own = senderOf(session);
     const sender = session.isLink ? (session.sender ?? { ...own, user: '' }) : own;
-    this.add({ command, sender, keys, atMs: keyspace.nowMs });
+    this.add({ command, sender, keys, atMs: times === null ? keyspace.nowMs : history.times.inGroup(keyspace.nowMs) });
   }
 
   /** Must be called after DEL and UNLINK. */
-  deleted({ isReplay, keyspace, session }: NodeCall, keys: number): void {
-    if (isReplay || keys === 0) return;
+  deleted({ args, database, isReplay, keyspace, session }: NodeCall, keys: number): void {
+    if (keys === 0 || (isReplay && !this.node.isReplica)) return;
     if (this.deletedKeys === 0) this.firstDeleteMs = keyspace.nowMs;
     this.deletedKeys += keys;
+    // The next tick tells whether this is a drop. Until then, no history may go.
+    if (this.deletedKeys >= SHARP.keysMin) this.node.persistence.history.isDeletionOpen = true;
+    this.isReplayed ||= isReplay;
+    if (isReplay) return;
+    this.names.count(database.index, args, keys, keyspace.nowMs);
     if (session.isLink) return;
     session.uncreditedKeys += keys;
     if (session.uncreditedKeys < CREDIT_KEYS) return;
@@ -88,12 +102,14 @@ export class DeletionWatch {
     if (keys === undefined) return;
     if (sweep === undefined) return this.credit(sender, keys);
     const { command, pattern, tookMs } = sweep;
+    this.node.persistence.history.noteDeletion(keys, tookMs + SECOND_MS);
     this.add({ command, pattern, sender, keys, atMs: this.node.clock.wallMs() - tookMs });
   }
 
   /** Must be called once a second. */
   tick(): void {
     const nowMs = this.node.clock.wallMs();
+    this.names.tick();
     this.followKeys(nowMs);
     this.followPeriod(nowMs);
     if (this.listed.length > 0 && this.listed[0].number < nowMs - LISTED_MS) this.setListed(this.listed.slice(1));
@@ -110,27 +126,46 @@ export class DeletionWatch {
     const fall = keys > before.keys ? before.keys - keys : Math.min(deletedKeys, unexplained);
     this.before = { keys, removedKeys, firstDeleteMs };
     this.deletedKeys = 0;
+    this.node.persistence.history.isDeletionOpen = false;
     this.firstDeleteMs = Infinity;
     // New keys may have hidden the beginning of the drop at the last tick.
     const atMs = Math.min(firstDeleteMs, before.firstDeleteMs);
     if (fall > 0) this.drop ??= { keys: 0, ofKeys: before.keys, atMs, grownMs: nowMs };
     const { drop } = this;
-    if (drop === null) return this.credits.clear();
+    if (drop === null) return this.forgetDrop();
     drop.keys += fall;
     if (fall > 0) drop.grownMs = nowMs;
     const ageMs = nowMs - drop.atMs;
+    if (fall > 0 && drop.keys >= SHARP.keysMin)
+      this.node.persistence.history.noteDeletion(
+        drop.keys,
+        nowMs - startOfSecond(this.names.scopeOf(drop.keys).atMs ?? drop.atMs),
+      );
     if (!isSharp(drop.keys, drop.ofKeys)) {
       const keysDue = (SHARP.share * drop.ofKeys * Math.max(0, ageMs - DROP_MS.patience)) / SHARP.withinMs;
       if (drop.keys > keysDue && nowMs - drop.grownMs <= DROP_MS.patience) return;
     } else if (nowMs - drop.grownMs < DROP_MS.pause && ageMs < DROP_MS.max) return;
     const [most] = [...this.credits.values()].sort((a, b) => b.keys - a.keys);
-    const facts = { command: 'DEL', sender: most?.keys > drop.keys / 2 ? most.sender : null, ...drop };
-    this.drop = null;
-    this.credits.clear();
+    const facts = {
+      command: 'DEL',
+      sender: most?.keys > drop.keys / 2 ? most.sender : null,
+      ...drop,
+      ...this.names.scopeOf(drop.keys),
+    };
+    const { isReplayed } = this;
+    this.forgetDrop();
+    if (isReplayed) return;
     if (isSharp(drop.keys, drop.ofKeys)) {
       this.sharpDrops++;
       this.add(facts);
     } else if (drop.keys >= SHARP.keysMin) this.log(this.deletionOf(facts));
+  }
+
+  private forgetDrop(): void {
+    this.names.reset(this.drop === null || this.drop.keys < SHARP.keysMin);
+    this.drop = null;
+    this.isReplayed = false;
+    this.credits.clear();
   }
 
   private credit(sender: Sender, keys: number): void {
@@ -140,10 +175,11 @@ export class DeletionWatch {
     else if (this.credits.size < SENDERS_MAX) this.credits.set(key, { sender, keys });
   }
 
-  private deletionOf({ atMs, command, keys, pattern, sender }: Facts): Deletion {
-    const endMs = this.node.clock.wallMs();
-    const isUndoable = this.node.persistence.history.isKept;
-    return { number: 0, command, ...(pattern && { pattern }), sender, keys, times: 1, atMs, endMs, isUndoable };
+  private deletionOf({ atMs, command, databases, keys, pattern, sender }: Facts): Deletion {
+    const { isKept, times } = this.node.persistence.history;
+    const scope = { ...(pattern && { pattern }), ...(databases && { databases }) };
+    const span = { atMs, endMs: this.node.clock.wallMs(), ...(times.isRepeated(atMs) && { isRepeated: true }) };
+    return { number: 0, command, ...scope, sender, keys, times: 1, ...span, isUndoable: isKept };
   }
 
   private add(facts: Facts): void {
@@ -173,7 +209,8 @@ export class DeletionWatch {
 
   private log(deletion: Deletion): void {
     const text = deletionText(deletion, this.node.controlPlane === null ? this.address : undefined);
-    this.node.world.log('notice', `${eventSentence(text)} (${printable(senderText(deletion.sender))})`);
+    // The command comes last, so that a client's name is not pasted with it.
+    this.node.world.log('notice', `From ${printable(senderText(deletion.sender))}: ${eventSentence(text)}`);
   }
 
   private list(deletion: Deletion): void {
@@ -198,6 +235,10 @@ export class DeletionWatch {
       .replace(/^0\.0\.0\.0:/, '127.0.0.1:')
       .replace(/^\[::\]/, '[::1]');
   }
+}
+
+function startOfSecond(atMs: number): number {
+  return atMs - (atMs % SECOND_MS);
 }
 
 function isSharp(keys: number, ofKeys: number): boolean {

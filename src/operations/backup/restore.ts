@@ -1,19 +1,21 @@
 /**
  * Restores a backup through a proxy, so that the cluster may have other groups than the backup.
  *
- * A move loses no write, and the Sender repeats what is refused meanwhile. But a new master, or one that has restarted,
- * may lack writes that were acknowledged. So the load starts over unless all groups have kept their masters from its
- * beginning until the replicas have confirmed its end.
+ * A move or a failover loses no write, and the Sender repeats what is refused meanwhile. Only a master without a write quorum or
+ * without an append-only file may take acknowledged keys with it. Then the changes are sent once more, which leaves each key
+ * alone that a client has written (changes.ts).
  */
 import { CacheError, MINUTE_MS, within } from '../../base';
 import type { Client } from '../../net';
 import { infoField } from '../../parts/metrics';
 import type { CommandArgument, Reply } from '../../resp';
-import { poll, rest, type OperationContext } from '../context';
+import { poll, type OperationContext } from '../context';
 import type { ConfigClient } from '../control/client';
 import { Problem } from '../problem';
+import type { SlotFinder } from './large-values';
 import { whyNotRestorable, type Layout } from './layout';
-import { errorCodeOf } from './sender';
+import type { Loaded } from './load-rdb';
+import { isPassing } from './sender';
 
 export interface RestoreContext extends OperationContext {
   /** It is null for a single server. */
@@ -30,20 +32,16 @@ export interface RestorePlan {
   readonly flushes: boolean;
   /** A restore of some keys neither stops backups, nor counts as the end of an interrupted restore. */
   readonly isPartial?: boolean;
-  /** Sends all files with `loadRdb`, and resolves with the number of their keys. */
-  load(): Promise<number>;
+  /** Sends all changes. It may be called again. */
+  load(): Promise<Loaded>;
 }
 
-export interface Restored {
-  readonly keys: number;
+export interface Restored extends Loaded {
   /** How many keys a full cache has evicted meanwhile, old ones or restored ones. Unless that was accepted, it is no success. */
   readonly evicted: number;
 }
 
 const LOADS_MAX = 3;
-const CONFIRM_MS_MAX = 10_000;
-/** The config servers read the offset of each member twice in this time. */
-const OFFSETS_FRESH_AFTER_MS = 500;
 
 export async function restore(given: RestoreContext, plan: RestorePlan): Promise<Restored> {
   // The failover of a silent master takes longer than one request of cachectl may.
@@ -53,24 +51,17 @@ export async function restore(given: RestoreContext, plan: RestorePlan): Promise
   let before = await poll(context, () => readState(context));
   if (plan.isPartial !== true) await markRestore(context, 'RESTORE BEGIN');
   try {
+    if (plan.flushes) await poll(context, () => ask(context, 'FLUSHALL'));
+    // Until the flush, a full cache may still evict keys that nobody wants to keep.
+    const evictedBefore = plan.flushes ? await evictedKeysOf(context) : before.evicted;
     for (let loads = 1; loads <= LOADS_MAX; loads++) {
-      if (loads > 1) world.log('warning', 'A master has changed, so the restore starts over.');
-      if (plan.flushes) await poll(context, () => ask(context, 'FLUSHALL'));
-      // Until the flush, a full cache may still evict keys that nobody wants to keep.
-      const evictedBefore = plan.flushes ? await evictedKeysOf(context) : before.evicted;
-      const keys = await plan.load();
-      const late = await awaitReplicas(context, before.replicas);
+      const loaded = await plan.load();
       const after = await poll(context, () => readState(context));
-      if (after.stamp === before.stamp) {
-        if (late.length > 0)
-          world.log(
-            'warning',
-            `The restore has not reached ${late.join(', ')} yet. Until then, a crash can lose keys.`,
-          );
-        const evicted = Math.max(0, after.evicted - evictedBefore);
-        if (plan.isPartial !== true) await markRestore(context, 'RESTORE END');
-        return { keys, evicted };
+      if (after.stamp === before.stamp || before.losesNothing) {
+        if (plan.isPartial !== true && loaded.failure === '') await markRestore(context, 'RESTORE END');
+        return { ...loaded, evicted: Math.max(0, after.evicted - evictedBefore) };
       }
+      world.log('warning', 'A master has changed, and may lack restored keys. So those are sent again.');
       before = after;
     }
     throw new CacheError('UNKNOWN_OUTCOME', `a master has changed during each of ${LOADS_MAX} tries`);
@@ -112,40 +103,35 @@ export async function evictedKeysOf(context: RestoreContext): Promise<number> {
   return Number(infoField(await poll(context, () => completeInfo(context)), 'evicted_keys'));
 }
 
-/** The stamp changes with each change or restart of a master. `replicas` are those that follow their masters. */
-async function readState(context: RestoreContext): Promise<{ stamp: string; replicas: string[]; evicted: number }> {
+export async function slotFinderOf(context: RestoreContext): Promise<SlotFinder | undefined> {
+  const { control } = context;
+  if (control === null) return undefined;
+  const view = await poll(context, () => control.view());
+  return (database, key) => view.slotOf(database, key, 0, key.length);
+}
+
+/** The stamp changes with each change or restart of a master. */
+async function readState(context: RestoreContext): Promise<{ stamp: string; losesNothing: boolean; evicted: number }> {
   // The masters are asked first, because the config servers learn of a crash a moment later.
   await ask(context, 'DBSIZE');
   const info = await completeInfo(context);
   const evicted = Number(infoField(info, 'evicted_keys'));
-  if (context.control === null) return { stamp: infoField(info, 'run_id') ?? '', replicas: [], evicted };
+  // The config servers of 0.6.0 do not pass these fields on, so there the defaults are assumed.
+  const hasLog = (own: string): boolean => infoField(own, 'aof_enabled') !== '0';
+  if (context.control === null) return { stamp: infoField(info, 'run_id') ?? '', losesNothing: hasLog(info), evicted };
   const rows = await context.control.read('NODE LIST');
   const view = await context.control.view();
   const owners = view.groups.filter(({ id }) => view.slotsOf(id).length > 0);
   const changing = owners.find(({ state }) => state !== 'serving');
   if (changing !== undefined) throw new CacheError('TIMEOUT', `group ${changing.id} is ${changing.state}`);
   const masters = view.groups.map(({ epoch, master }) => [epoch, rows.find(({ id }) => id === master?.id)?.['run-id']]);
-  const replicas = rows.filter(({ link }) => link === 'up').map(({ id }) => id);
-  return { stamp: JSON.stringify(masters), replicas, evicted };
-}
-
-/**
- * Waits until these replicas have what their masters have now, and returns those that are late. WAIT would not do, because it
- * covers only the writes of its own connection.
- */
-async function awaitReplicas(context: RestoreContext, replicas: readonly string[]): Promise<string[]> {
-  const { control, world } = context;
-  if (control === null || replicas.length === 0) return [];
-  const readRows = () => poll(context, () => control.read('NODE LIST'));
-  await rest(context, OFFSETS_FRESH_AFTER_MS);
-  const masters = (await readRows()).filter(({ role }) => role === 'master');
-  const endMs = world.clock.monotonicMs() + CONFIRM_MS_MAX;
-  for (; ; await rest(context)) {
-    const late = (await readRows())
-      .filter(({ id, role }) => role !== 'master' && replicas.includes(id))
-      .filter(({ group, offset }) => masters.some((master) => master.group === group && master.offset > offset));
-    if (late.length === 0 || world.clock.monotonicMs() > endMs) return late.map(({ id }) => id);
-  }
+  const losesNothing = (await context.control.read('DUALWRITE FACTS')).masters.every(
+    (master) =>
+      hasLog(master.info) &&
+      /^slotcache_/m.test(master.info) &&
+      infoField(master.info, 'slotcache_write_quorum') !== '0',
+  );
+  return { stamp: JSON.stringify(masters), losesNothing, evicted };
 }
 
 /** The INFO of a proxy lacks the groups that answer late. */
@@ -167,6 +153,6 @@ async function ask({ connect, patienceMs, world }: RestoreContext, ...command: C
   const [reply] = await within(world.timers, patienceMs, 'the cluster', client.pipeline([command])).finally(() =>
     client.close(),
   );
-  if (reply instanceof CacheError) throw new CacheError(errorCodeOf(reply), reply.message);
+  if (reply instanceof CacheError) throw new CacheError(isPassing(reply) ? 'UNKNOWN_OUTCOME' : 'REPLY', reply.message);
   return reply;
 }

@@ -5,7 +5,7 @@
  * exist as the schedule makes in that time. So a clock that is ahead deletes no more than a right one. Backups with a date in
  * the future stay, and do not count. The backup before a sharp drop stays too, because the cluster may have been emptied by mistake.
  */
-import { CacheError, KIB, MIB, MINUTE_MS } from '../../base';
+import { CacheError, isDiskFull, KIB, MIB, MINUTE_MS } from '../../base';
 import { bytesText } from '../../parts/documents';
 
 export interface Retained {
@@ -98,8 +98,7 @@ export function expiredOf<Backup extends Retained>(
 /** Whether a write has failed for lack of room. S3 has no common code for that. */
 export function isDestinationFull(error: unknown): boolean {
   if (!(error instanceof CacheError) || error.code !== 'FILE_FAILED') return false;
-  const { code = '' } = (error.cause ?? {}) as NodeJS.ErrnoException;
-  return code === 'ENOSPC' || code === 'EDQUOT' || /QuotaExceeded|StorageFull|InsufficientStorage/.test(error.message);
+  return isDiskFull(error) || /QuotaExceeded|StorageFull|InsufficientStorage/.test(error.message);
 }
 
 export function contentText({ bytes, keys }: Retained): string {

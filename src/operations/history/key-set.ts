@@ -11,6 +11,22 @@ export class KeySet {
   private readonly hash = new BigUint64Array(1);
   private readonly halves = new Uint32Array(this.hash.buffer);
 
+  /** The hashes in the order of their addition, for `addBytes`. Like `add`, these must not be used after `has`. */
+  get bytes(): Uint8Array {
+    return new Uint8Array(Uint32Array.from(this.added.all).buffer);
+  }
+
+  get size(): number {
+    return this.added.length / 2;
+  }
+
+  addBytes(bytes: Buffer): void {
+    for (let at = 0; at + 8 <= bytes.length; at += 8) {
+      this.added.push(bytes.readUInt32LE(at));
+      this.added.push(bytes.readUInt32LE(at + 4));
+    }
+  }
+
   /** It must not be called after `has`. */
   add(database: number, key: Bytes): void {
     this.hashOf(database, key);

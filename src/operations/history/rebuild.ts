@@ -1,5 +1,5 @@
 /**
- * Turns a base and its commands into RDB files with the keys that are wanted. A data node without a port replays one part
+ * Turns a base and its commands into keyspaces with the keys that are wanted. A data node without a port replays one part
  * at a time (partition.ts), so the memory does not depend on the size of the data.
  */
 import { join } from 'node:path';
@@ -12,6 +12,7 @@ import { DATABASES_MAX } from '../backup/load-rdb';
 import type { OperationContext } from '../context';
 import { Problem } from '../problem';
 import { hashOf, isRdb, partition, PARTS_AT_ONCE } from './partition';
+import type { Scratch } from './scratch';
 import type { Log } from './timeline';
 
 export interface Source {
@@ -21,16 +22,19 @@ export interface Source {
   readonly logs: readonly Log[];
   /** Whether this copy of a key counts; null if all do. */
   readonly owns: ((database: number, key: Bytes) => boolean) | null;
-  readonly skipsUnknownKeys?: boolean | undefined;
 }
 
-export interface RebuildOptions {
-  /** A pattern as for SCAN; null for all keys and the function libraries. */
+export interface Rebuilt {
+  readonly keyspace: Keyspace;
+  /** Only the first part has the function libraries. */
+  readonly libraries: readonly Uint8Array[];
+  /** Writes an RDB file, which lasts as long as the keyspace, and returns its path. With a pattern, it has no libraries. */
+  readonly save: () => string;
+}
+
+export interface RebuildOptions extends Scratch {
+  /** A pattern as for SCAN; null for all keys. */
   readonly pattern: string | null;
-  /** For temporary files and the results. */
-  readonly folder: string;
-  /** The memory that this process may still take. */
-  readonly freeBytes: number;
   /** Only files that are kept are worth that time. */
   readonly compresses?: boolean;
 }
@@ -41,22 +45,23 @@ const PART_BYTES_MAX = 192 * MIB;
 const EXPANSION = 3;
 const STEP_BYTES = 4 * MIB;
 
-/**
- * Yields at least one file. The keyspace has the same keys as the file, until the next is asked for.
- * @param sift may remove more keys of each part; the function libraries are then left out, as with a pattern
- */
+export function isAll({ pattern }: RebuildOptions): boolean {
+  return pattern === null || pattern === '*';
+}
+
+/** Yields at least one part. Each lasts until the next is asked for. */
 export async function* rebuild(
   context: OperationContext,
   source: Source,
-  { compresses = false, folder, freeBytes, pattern }: RebuildOptions,
-  sift?: (keyspace: Keyspace) => Promise<void>,
-): AsyncIterable<{ path: string; keyspace: Keyspace }> {
+  options: RebuildOptions,
+): AsyncIterable<Rebuilt> {
+  const { compresses = false, folder, freeBytes, pattern } = options;
   const { files, random } = context.world;
   const partBytes = Math.max(PART_BYTES_MIN, Math.min(PART_BYTES_MAX, freeBytes / 4));
   const countOfAll = Math.ceil((1 + memoryOf(context, source)) / partBytes);
   // A pattern usually matches few keys, so one part is tried first.
-  let count = pattern === null ? countOfAll : 1;
-  const glob = pattern === null ? null : Buffer.from(pattern);
+  let count = isAll(options) ? countOfAll : 1;
+  const glob = isAll(options) ? null : Buffer.from(pattern!);
   const partOf = (key: Bytes, hash: number): number =>
     glob === null || globMatch(glob, 0, glob.length, key.buffer, key.start, key.end, false) ? hash % count : -1;
   const prefix = random.identifier();
@@ -77,29 +82,25 @@ export async function* rebuild(
       const part = first + i;
       context.report(`replaying ${source.name}: ${Math.floor((100 * part) / count)} %`);
       const settings = serverSettings();
-      const skips = source.skipsUnknownKeys === true;
-      settings.assign({
-        dir: folder,
-        port: 0,
-        save: '',
-        databases: DATABASES_MAX,
-        'skip-unknown-keys': skips,
-        rdbcompression: compresses,
-      });
+      settings.assign({ dir: folder, port: 0, save: '', databases: DATABASES_MAX, rdbcompression: compresses });
+      const copy = `${prefix}-${part}.rdb`;
       const node = new DataNode({ ...context.world, log: silentLog }, settings);
       try {
         if (!hasKeys[i] && part > 0) continue;
         await runSteps(context, replay(node, path, Math.max(PART_BYTES_MAX / 2, freeBytes / 2)));
         keepOnly(node, (database, key) => partOf(key, hashOf(key)) === part && source.owns?.(database, key) !== false);
-        await sift?.(node.keyspace);
-        if (glob !== null || sift !== undefined || part > 0) node.persistence.functions = [];
-        const failure = node.persistence.saveCopy(`${prefix}-${part}.rdb`);
-        if (failure !== null) throw new Problem('refused', `${folder}: ${failure}; set TMPDIR`);
-        yield { path: join(folder, `${prefix}-${part}.rdb`), keyspace: node.keyspace };
+        if (pattern !== null || part > 0) node.persistence.functions = [];
+        const save = (): string => {
+          const failure = node.persistence.saveCopy(copy);
+          if (failure !== null) throw new Problem('refused', `${folder}: ${failure}; set TMPDIR`);
+          return join(folder, copy);
+        };
+        files.remove(path);
+        yield { keyspace: node.keyspace, libraries: node.persistence.functions, save };
       } finally {
         await node.stop();
         node.keyspace.flushAll();
-        files.remove(path);
+        for (const each of [path, join(folder, copy)]) files.remove(each);
       }
     }
   }

@@ -1,44 +1,34 @@
 /**
  * Fetches what is needed for the state of a cluster at a past second: for each group, a base and the commands after it.
  *
- * Any member will do whose files cover that second, because all have the times of their master. Only members that follow
- * their group are asked: they know which of their writes a failover has dropped.
+ * Any member will do whose files cover that second, because all have the times of their master.
  *
  * While slots move, their keys are in two groups. The newest placement that any group had noted by then says whose copy
  * counts. Its owners have all keys: a target has them before the placement changes, and a source notes the change before
  * it deletes any.
  */
 import { join } from 'node:path';
-import { Bytes, CacheError, readJson, SECOND_MS, within } from '../../base';
-import type { Client } from '../../net';
-import { timeText } from '../../parts/documents';
+import { CacheError, SECOND_MS, sum, type Bytes } from '../../base';
 import { DatabaseModes, SLOT_COUNT, SlotRules } from '../../slots';
-import {
-  HISTORY_LISTING,
-  HISTORY_READ_BYTES,
-  type HistoryListing,
-  type HistorySet,
-  type KeyPlacement,
-} from '../../storage';
-import { poll, type OperationContext } from '../context';
-import type { ConfigClient } from '../control/client';
-import { logIn, type NodeLogin } from '../login';
+import { HISTORY_READ_BYTES, type HistorySet, type KeyPlacement } from '../../storage';
 import { Problem } from '../problem';
-import type { Source } from './rebuild';
-import { cutAt, type Cut } from './timeline';
+import { askMember, secondText, withMember, type HistoryContext, type Member } from './members';
+import { isAll, type RebuildOptions, type Source } from './rebuild';
+import { requireScratch } from './scratch';
+import { cutsAt, type Cut, type Moment } from './timeline';
 
-export interface HistoryContext extends OperationContext {
-  /** It is null for a single server. */
-  readonly control: ConfigClient | null;
-  readonly standalone?: string | undefined;
-  loginAt(member: string): NodeLogin;
+export interface WantedMoment extends Moment {
+  /** Which of them is meant if a clock was set back, so that the second came more than once. */
+  readonly pass?: 'earlier' | 'later' | undefined;
 }
 
-export interface Member extends HistoryListing {
-  readonly id: string;
-  readonly group: number;
-  /** A replica may lack the last writes. */
-  readonly isCurrent: boolean;
+export interface Past {
+  /** The files of each are deleted before the next is fetched. */
+  readonly sources: AsyncIterable<Source>;
+  /** One line for each group that had keys then, and whose history is gone. */
+  readonly gaps: readonly string[];
+  /** With gaps: whether a key was in one of the other groups. */
+  readonly covers: ((database: number, key: Bytes) => boolean) | undefined;
 }
 
 interface Choice extends Cut {
@@ -48,99 +38,136 @@ interface Choice extends Cut {
 
 const READS_AT_ONCE = 4;
 
-/** The time as `--at` takes it. */
-export function secondText(second: number): string {
-  return timeText(Math.round(second * SECOND_MS)).replace('.000', '');
-}
-
-/** Asks the members that can be trusted for their histories. The masters come first. */
-export async function readHistories(context: HistoryContext): Promise<Member[]> {
-  const { control, standalone } = context;
-  const list = async (id: string, group: number, isCurrent: boolean): Promise<Member> => {
-    const text = await withClient(context, id, (client) => ask(context, client, id, ['SLOTCACHE', 'HISTORY']));
-    return { ...readJson(HISTORY_LISTING, String(text), `the history of ${id}`), id, group, isCurrent };
-  };
-  if (control === null) return [await list(standalone!, 0, true)];
-  return poll(context, async () => {
-    const changing = (await control.view()).groups.find(({ master, state }) => master !== null && state !== 'serving');
-    if (changing !== undefined) throw new CacheError('TIMEOUT', `group ${changing.id} is ${changing.state}`);
-    const rows = (await control.read('NODE LIST')).filter(({ health }) => health === 'up');
-    const masters = rows.filter(({ role }) => role === 'master');
-    const replicas = rows.filter((row) => row.role !== 'master' && row.link === 'up');
-    const optional = replicas.map(({ id, group }) => list(id, group, false).catch(() => []));
-    const needed = masters.map(({ id, group }) => list(id, group, true));
-    return (await Promise.all([...needed, ...optional])).flat();
-  });
-}
-
-/**
- * Yields the state of each group after all writes before this second. Its files are deleted before the next is fetched.
- * @throws Problem refused, before it yields anything (rejects)
- */
-export async function* sourcesAt(
+/** Finds the state of each group after all writes before this second. @throws Problem refused (rejects) */
+export async function pastAt(
   context: HistoryContext,
   members: readonly Member[],
-  second: number,
-  folder: string,
-): AsyncIterable<Source> {
+  moment: WantedMoment,
+  options: RebuildOptions,
+): Promise<Past> {
+  const { control, world } = context;
+  const { second } = moment;
   const groups = [...new Set(members.map(({ group }) => group))];
-  const isFuture = members.every(({ nowMs }) => second * SECOND_MS > nowMs);
+  await reserve(context, members, second, options);
   const choices = new Map<number, Choice>();
-  for (const group of isFuture ? [] : groups) {
-    const choice = await choose(context, members, group, second, folder);
+  for (const group of groups) {
+    const choice = await choose(context, members, group, moment, options.folder);
     if (choice !== null) choices.set(group, choice);
   }
   const placements = [...choices.values()].flatMap(({ placement }) => placement ?? []);
-  const placement = placements.sort((a, b) => b.version - a.version).at(0) ?? null;
   // A cluster has no placement until its first write.
-  const owners =
-    context.control === null || placement === null ? groups : [...new Set(placement.slots.map(([, , group]) => group))];
-  const lacking = owners.find((group) => !choices.has(group));
-  if (owners.length === 0 || lacking !== undefined) throw notCovered(members, second, lacking);
-  for (const group of owners) {
-    const { logs, member, set } = choices.get(group)!;
-    const [base] = await fetchFiles(context, member, set, set.files.slice(0, 1), folder);
-    const owns = context.control === null || placement === null ? null : ownerTest(placement, group);
-    yield { name: member.id, base, logs, owns };
-    for (const path of [base, ...logs.map((log) => log.path)]) context.world.files.remove(path);
+  const placement = control === null ? null : (placements.sort((a, b) => b.version - a.version).at(0) ?? null);
+  const owners = placement === null ? groups : [...new Set(placement.slots.map(([, , group]) => group))];
+  const [covered, lacking] = [true, false].map((has) => owners.filter((group) => choices.has(group) === has));
+  if (covered.length === 0 || (placement === null && lacking.length > 0)) throw notCovered(members, second);
+  async function* sources(): AsyncIterable<Source> {
+    for (const group of covered) {
+      const { logs, member, set } = choices.get(group)!;
+      const [base] = await fetchFiles(context, member, set, set.files.slice(0, 1), options.folder);
+      yield { name: member.id, base, logs, owns: placement && ownerTest(placement, [group]) };
+      for (const path of [base, ...logs.map((log) => log.path)]) world.files.remove(path);
+    }
   }
+  const gaps = lacking.map((group) => {
+    const slots = sum(placement!.slots, ([from, to, owner]) => (owner === group ? to - from + 1 : 0));
+    const cause = groups.includes(group) ? 'its history does not cover that time' : 'its history has left with it';
+    return `the keys that group ${group} had then (${slots} of ${SLOT_COUNT} slots) stay as they are, because ${cause}`;
+  });
+  return { sources: sources(), gaps, covers: gaps.length === 0 ? undefined : ownerTest(placement!, covered) };
+}
+
+/** A wrong clock can put a time into any set, and into several. */
+function mayRepeat({ rewound = [], sets }: Member, second: number): boolean {
+  // A node before version 0.7.0 does not record that its clock was set back.
+  const isDisordered = sets.some(({ from, to }, i) => from > to + 1 || from < (sets[i - 1]?.from ?? 0));
+  return isDisordered || rewound.some(({ from, to }) => to - 1 <= second && second <= from + 1);
+}
+
+/** Returns the sets that may have this second. A flush may be in one that has begun within it. */
+function setsFor(member: Member, at: number): HistorySet[] {
+  const [{ nowMs, sets }, second] = [member, Math.floor(at)];
+  if (mayRepeat(member, at)) return sets;
+  if (second * SECOND_MS > nowMs) return [];
+  const younger = at > second ? sets.filter(({ from }) => from === second + 1) : [];
+  return [...sets.filter(({ from }) => from <= second).slice(-1), ...younger];
+}
+
+/** A read makes a member spare that set. This comes first, because the temporary files may be on the disk of a member. */
+async function reserve(context: HistoryContext, members: readonly Member[], second: number, options: RebuildOptions) {
+  const read = (member: Member): Promise<unknown> =>
+    withMember(context, member.id, async (client) => {
+      const reads = setsFor(member, second).map(({ files: [{ name, size }], id }) => [
+        'SLOTCACHE',
+        'HISTORY',
+        id,
+        name,
+        size,
+      ]);
+      await Promise.all(reads.map((words) => askMember(context, client, member.id, words).catch(unlessGone)));
+    });
+  await Promise.allSettled(members.map(read));
+  const sizes = members
+    .filter(({ isCurrent }) => isCurrent)
+    .flatMap((member) => setsFor(member, second))
+    .map(({ files }) => ({ base: files[0].size, logs: sum(files.slice(1), ({ size }) => size) }));
+  // The files of one group at a time are divided into parts, which are small for a pattern.
+  const partsOf = ({ base, logs }: (typeof sizes)[number]): number => (isAll(options) ? base + logs : 0);
+  const largest = Math.max(0, ...sizes.map((size) => size.base + partsOf(size)));
+  requireScratch(context.world.files, options, sum(sizes, ({ logs }) => logs) + largest);
 }
 
 async function choose(
   context: HistoryContext,
   members: readonly Member[],
   group: number,
-  second: number,
+  moment: WantedMoment,
   folder: string,
 ): Promise<Choice | null> {
   const { files } = context.world;
   for (const member of members.filter((each) => each.group === group)) {
-    const set = member.sets.filter(({ from }) => from <= second).at(-1);
-    if (set === undefined) continue;
-    const paths = await fetchFiles(context, member, set, set.files.slice(1), folder);
-    const cut = cutAt(files, paths, second, member.dropped, member.isCurrent && set.id === 0);
-    const isOfGroup = context.control === null || (cut?.placement?.group ?? group) === group;
-    if (cut !== null && isOfGroup) return { ...cut, member, set };
-    for (const path of paths) files.remove(path);
+    const found: Choice[] = [];
+    const fetched: string[] = [];
+    for (const set of setsFor(member, moment.second)) {
+      const paths = await fetchFiles(context, member, set, set.files.slice(1), folder).catch(unlessGone);
+      const isCurrent = member.isCurrent && set.id === 0 && Math.floor(moment.second) * SECOND_MS <= member.nowMs;
+      fetched.push(...paths);
+      for (const cut of cutsAt(files, paths, moment, member.dropped, isCurrent))
+        if (context.control === null || (cut.placement?.group ?? group) === group) found.push({ ...cut, member, set });
+    }
+    const choice = passOf(found, mayRepeat(member, moment.second) ? moment : { ...moment, pass: 'earlier' });
+    for (const path of fetched) if (choice?.logs.some((log) => log.path === path) !== true) files.remove(path);
+    if (choice !== undefined) return choice;
   }
   return null;
 }
 
-function ownerTest({ databases, rules, slots }: KeyPlacement, group: number): Source['owns'] {
+/** A set may go between its listing and its first read. */
+function unlessGone(error: Error): string[] {
+  if (error.message.includes('does not have this file any more')) return [];
+  throw error;
+}
+
+/** A flush in that second tells which pass is meant. */
+function passOf(found: readonly Choice[], { pass, second }: WantedMoment): Choice | undefined {
+  const atFlush = found.filter(({ isAtFlush }) => isAtFlush);
+  const choices = atFlush.length > 0 ? atFlush : found;
+  if (choices.length <= 1 || pass !== undefined) return choices.at(pass === 'earlier' ? 0 : -1);
+  throw new Problem(
+    'refused',
+    `the clock of ${choices[0].member.id} was set back, so ${secondText(second)} came ${choices.length} times. Add --later for the last one, or --earlier for the first`,
+  );
+}
+
+function ownerTest({ databases, rules, slots }: KeyPlacement, groups: readonly number[]): NonNullable<Source['owns']> {
   const [modes, slotRules, isOwned] = [new DatabaseModes(databases), new SlotRules(rules), new Uint8Array(SLOT_COUNT)];
-  for (const [from, to, owner] of slots) if (owner === group) isOwned.fill(1, from, to + 1);
+  for (const [from, to, owner] of slots) if (groups.includes(owner)) isOwned.fill(1, from, to + 1);
   return (database, { buffer, start, end }: Bytes) =>
     isOwned[modes.slotOf(database, slotRules.slotOf(buffer, start, end))] === 1;
 }
 
-function notCovered(members: readonly Member[], second: number, lacking: number | undefined): Problem {
+function notCovered(members: readonly Member[], second: number): Problem {
   const groups = [...new Set(members.map(({ group }) => group))];
   const head = `the history does not cover ${secondText(second)}`;
-  if (lacking !== undefined && !groups.includes(lacking))
-    return new Problem(
-      'refused',
-      `${head}: group ${lacking} had slots then, and none of its members is left. Later times are covered`,
-    );
   if (members.every(({ sets }) => sets.length === 0))
     return new Problem('refused', "there is no history; it needs 'appendonly yes', and 'history-keep' above 0");
   const lines = groups.map((group) => {
@@ -152,7 +179,7 @@ function notCovered(members: readonly Member[], second: number, lacking: number 
       else spans.push({ from, to });
     }
     const text = spans.map(({ from, to }) => `${secondText(from)} to ${secondText(to)}`).join(', ') || 'nothing';
-    const hasGap = group === lacking && spans.some(({ from, to }) => from <= second && second <= to);
+    const hasGap = spans.some(({ from, to }) => from <= second && second <= to);
     return `${groups.length > 1 ? `group ${group}` : 'it'} has ${text}${hasGap ? ', but no member has all writes before that second' : ''}`;
   });
   return new Problem('refused', `${head}; ${lines.join('; ')}`);
@@ -166,16 +193,16 @@ function fetchFiles(
   wanted: HistorySet['files'],
   folder: string,
 ): Promise<string[]> {
-  return withClient(context, id, async (client) => {
+  return withMember(context, id, async (client) => {
     const paths: string[] = [];
     for (const { name, size } of wanted) {
-      paths.push(join(folder, `group-${group}-${set.files.findIndex((file) => file.name === name)}`));
+      paths.push(join(folder, `group-${group}-${set.id}-${set.files.findIndex((file) => file.name === name)}`));
       const file = context.world.files.create(paths.at(-1)!);
       try {
         const reads: Promise<unknown>[] = [];
         for (let asked = 0; file.size < size;) {
           for (; asked < size && reads.length < READS_AT_ONCE; asked += HISTORY_READ_BYTES) {
-            reads.push(ask(context, client, id, ['SLOTCACHE', 'HISTORY', set.id, name, asked]));
+            reads.push(askMember(context, client, id, ['SLOTCACHE', 'HISTORY', set.id, name, asked]));
             reads.at(-1)!.catch(() => undefined);
           }
           const bytes = (await reads.shift()) as Buffer;
@@ -190,18 +217,5 @@ function fetchFiles(
       }
     }
     return paths;
-  });
-}
-
-async function withClient<Result>(context: HistoryContext, id: string, use: (client: Client) => Promise<Result>) {
-  const options = { protocol: 2, binary: true, limitMs: context.patienceMs } as const;
-  const client = await logIn(context.world.timers, context.loginAt(id), options);
-  return use(client).finally(() => client.close());
-}
-
-function ask({ patienceMs, world }: HistoryContext, client: Client, id: string, words: (string | number)[]) {
-  return within(world.timers, patienceMs, id, client.command(...words)).catch((error: Error) => {
-    if (!/^ERR unknown (sub)?command/.test(error.message)) throw error;
-    throw new Problem('refused', `${id} keeps no history, because it is no cache-server of this version`);
   });
 }

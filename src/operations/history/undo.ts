@@ -1,88 +1,240 @@
 /**
- * A restore that first shows what it would do: of the keys of a past second, or of some keys of a backup.
+ * A restore that first shows what it would do: it writes a plan of differences (backup/changes.ts), and later applies just that.
  */
-import { quote } from '../../base';
+import { join } from 'node:path';
+import { Bytes, MIB } from '../../base';
+import { bytesText } from '../../parts/documents';
+import { forEachKey, type Keyspace } from '../../storage';
+import { Applier } from '../backup/applier';
+import { PlanFile } from '../backup/changes';
+import { Differences, type SizedBatch } from '../backup/differences';
 import type { Layout } from '../backup/layout';
-import { loadRdb, type RdbFile } from '../backup/load-rdb';
-import { restore, type RestoreContext, type Restored } from '../backup/restore';
-import { findShortage, type Shortage } from '../backup/room';
-import { Preview } from './preview';
-import { rebuild, type RebuildOptions, type Source } from './rebuild';
+import { applyLibraries, NO_LIBRARIES, planLibraries, type LibraryPlan } from '../backup/libraries';
+import { failureText, type Loaded } from '../backup/load-rdb';
+import { COMPARED_BYTES_MAX } from '../backup/present-keys';
+import { completeInfo, restore, slotFinderOf, type RestoreContext, type Restored } from '../backup/restore';
+import { densityOf, Room } from '../backup/room';
+import { Sender } from '../backup/sender';
+import { poll } from '../context';
+import { KeySet } from './key-set';
+import type { RebuildOptions } from './rebuild';
+import { requireScratch } from './scratch';
 
-export interface UndoOptions extends RebuildOptions {
-  /** Whether the matching keys that the sources lack are deleted. */
+/** Which keys a restore is about. */
+export interface Choice {
+  /** A pattern as for SCAN; null for all keys and the function libraries. */
+  readonly pattern: string | null;
+  readonly databases?: readonly number[] | undefined;
+  /** The keys and libraries that an earlier restore has changed. */
+  readonly changed?: KeySet | undefined;
+}
+
+export interface UndoOptions extends Choice, RebuildOptions {
+  /** Whether the chosen keys that the sources lack are deleted. */
   readonly flushes: boolean;
-  /** Whether only keys return that do not exist. The others are left out of the files, so they need no room. */
-  readonly onlyMissing?: boolean;
+  /** Whether only keys return that do not exist. */
+  readonly onlyMissing?: boolean | undefined;
+  /** Whether it goes on if the keys may not fit, or may be divided. */
   readonly isForced: boolean;
+  /** Whether present values are replaced although they are too large to be compared; by default, as `isForced`. */
+  readonly replacesAll?: boolean;
+  /** Whether the sources can know this key. Without it, they know all. */
+  readonly covers?: ((database: number, key: Bytes) => boolean) | undefined;
+}
+
+/** Some of the keys of the past. */
+export interface Part {
+  readonly keyspace: Keyspace;
+  /** Parts with the same origin are taken to compress equally well. */
+  readonly origin: unknown;
+  readonly libraries: () => readonly Uint8Array[];
+  /** Returns an RDB file with these keys, or more of their kind, and that file's fields. */
+  readonly file: () => string;
+  readonly fields?: ReadonlyMap<string, string>;
+}
+
+export interface UndoRun {
+  /** That of a backup; the keys of a past second have been in this cluster, so they fit its layout. */
+  readonly layout?: Layout | undefined;
+  /** Is told which keys were changed. The names of libraries are in the database LIBRARIES. */
+  readonly record?: ((database: number, keys: readonly Buffer[]) => Promise<void>) | undefined;
 }
 
 export interface PreparedUndo {
-  readonly counts: Readonly<Record<string, number>>;
+  readonly counts: Readonly<Record<'return' | 'change' | 'go' | 'same', number>>;
   /** One line for each kind of change, with some of its keys. */
   readonly lines: readonly string[];
-  /** Null if the keys fit, or with `isForced`. */
-  readonly shortage: Shortage | null;
-  /** @param layout that of a backup; the keys of a past second have been in this cluster, so they fit its layout */
-  run(layout?: Layout): Promise<Restored>;
+  readonly room: Room;
+  run(how?: UndoRun): Promise<Restored & { readonly keptText: string }>;
 }
 
-const KEY_BYTES_SHOWN = 60;
-const TITLES = { return: 'return', change: 'change', go: 'go', same: 'are the same' } as const;
+const LIBRARIES = -1;
+const KEYS_AT_ONCE = 1000;
+const CHECKED_EVERY_BYTES = 8 * MIB;
 
-/** Makes the files of the restore in the folder of the options, and changes nothing else. */
+export function isChosen({ changed, databases }: Choice, database: number, key: Bytes): boolean {
+  return databases?.includes(database) !== false && changed?.has(database, key) !== false;
+}
+
+/** Makes the files of the plan in the folder of the options, and changes nothing else. */
 export async function prepareUndo(
   target: RestoreContext,
-  sources: AsyncIterable<Source> | Iterable<Source>,
+  parts: AsyncIterable<Part>,
   options: UndoOptions,
 ): Promise<PreparedUndo> {
-  const { flushes, isForced, onlyMissing = false, pattern } = options;
-  const files: RdbFile[] = [];
-  const preview = new Preview(target, onlyMissing);
-  const sift = onlyMissing ? preview.add.bind(preview) : undefined;
+  const plan = new Plan(target, options, await Room.read(target, false));
+  const { changed, databases, flushes, onlyMissing, pattern } = options;
+  const hasLibraries = pattern === null && databases === undefined && onlyMissing !== true;
+  const codes: Uint8Array[] = [];
   try {
-    for await (const source of sources) {
-      for await (const { keyspace, path } of rebuild(target, source, options, sift)) {
-        if (!onlyMissing) await preview.add(keyspace);
-        files.push({ path, onlyMissing });
-      }
+    for await (const part of parts) {
+      await plan.add(part);
+      if (hasLibraries) codes.push(...part.libraries().filter((code) => !codes.includes(code)));
     }
-    if (flushes) await preview.addFlush(pattern);
+    if (flushes) await plan.addDeletions();
+    const wasChanged = changed && ((name: string) => changed.has(LIBRARIES, new Bytes(Buffer.from(name, 'latin1'))));
+    if (hasLibraries) plan.libraries = await planLibraries(plan.sender, codes, { flushes, isChosen: wasChanged });
   } finally {
-    preview.close();
+    plan.close();
   }
-  const { outcomes } = preview;
-  const lines = (Object.keys(TITLES) as (keyof typeof TITLES)[]).map((kind) => {
-    const { count, examples } = outcomes[kind];
-    const names = (kind === 'same' ? [] : examples).map(
-      ({ database, key }) =>
-        quote(key.subarray(0, KEY_BYTES_SHOWN)) + (database === 0 ? '' : ` in database ${database}`),
-    );
-    const line = `${count.toLocaleString('en-US')} keys ${TITLES[kind]}${names.length > 0 ? `, such as ${names.join(', ')}` : ''}`;
-    if (kind === 'change' && count > 0) return `${line}; they lose their later writes, unless you use --only-missing`;
-    if (onlyMissing) return line.replace(TITLES.same, 'exist, and stay as they are');
-    return kind === 'go' && !flushes ? `${line}; keys that were created later stay without --flush` : line;
-  });
-  const load = async (): Promise<number> => {
-    if (flushes) await preview.flush(pattern);
-    return loadAll(target, files);
-  };
+  const { change, go, return: returning, same } = plan.differences.tallies;
+  const isPartial = !hasLibraries || changed !== undefined || options.covers !== undefined;
   return {
-    counts: Object.fromEntries(Object.entries(outcomes).map(([kind, { count }]) => [kind, count])),
-    lines,
-    shortage: isForced ? null : await findShortage(target, files, flushes && pattern === null),
-    run: (layout = { rules: [] }) =>
-      restore(target, { layout, load, flushes: false, isPartial: pattern !== null || onlyMissing, isForced }),
+    counts: { return: returning.count, change: change.count, go: go.count, same: same.count },
+    lines: plan.lines,
+    room: plan.room,
+    async run({ layout = { rules: [] }, record } = {}) {
+      let keptText = '';
+      const load = async (): Promise<Loaded> => {
+        const { applier, refusal } = await plan.apply(record);
+        keptText = applier.kept.text('stay, because clients have written them since the preview');
+        return { keys: applier.keys, kept: applier.kept.count, failure: failureText(applier, refusal) };
+      };
+      const restored = await restore(target, { layout, load, flushes: false, isPartial, isForced: options.isForced });
+      return { ...restored, keptText };
+    },
   };
 }
 
-/** Resolves with the number of keys. */
-export async function loadAll(context: RestoreContext, files: readonly RdbFile[]): Promise<number> {
-  const { connect, report, signal, world } = context;
-  let keys = 0;
-  for (const [i, file] of files.entries()) {
-    const progress = (share: number): void => report(`${Math.floor((100 * (i + share)) / files.length)} %`);
-    keys += (await loadRdb(world, file, connect, signal, progress)).keys;
+class Plan {
+  readonly sender: Sender;
+  readonly differences: Differences;
+  libraries: LibraryPlan = NO_LIBRARIES;
+  /** The changes that free memory come first, so that the others find it. */
+  private readonly files: readonly [freeing: PlanFile, growing: PlanFile];
+  private readonly restored = new KeySet();
+  private density = 1;
+  private origin: unknown;
+  private checkedBytes = 0;
+
+  constructor(
+    private readonly target: RestoreContext,
+    private readonly options: UndoOptions,
+    readonly room: Room,
+  ) {
+    const { connect, signal, world } = target;
+    const { folder, isForced, onlyMissing, replacesAll = isForced } = options;
+    room.freesFirst = true;
+    this.sender = new Sender(world, connect, signal);
+    this.files = [new PlanFile(world.files, join(folder, 'plan-1')), new PlanFile(world.files, join(folder, 'plan-2'))];
+    this.differences = new Differences(this.sender, {
+      onlyMissing,
+      isForced: replacesAll,
+      measure: (database, key, bytes, replacedBytes) => room.add(database, key, bytes, replacedBytes, this.density),
+    });
   }
-  return keys;
+
+  get lines(): string[] {
+    const { change, go, return: returning, same, unread } = this.differences.tallies;
+    const { flushes, onlyMissing } = this.options;
+    const tooLarge = `stay, because they are too large to be compared (${bytesText(COMPARED_BYTES_MAX)})`;
+    const loss = change.count > 0 ? '; they lose their later writes, unless you use --only-missing' : '';
+    return [
+      returning.text('return'),
+      change.text('change') + loss,
+      go.text('go') + (flushes || onlyMissing === true ? '' : '; keys that were created later stay without --flush'),
+      same.text(onlyMissing === true ? 'exist, and stay as they are' : 'are the same', false),
+      ...(unread.count > 0
+        ? [`${unread.text(tooLarge)}; --force replaces them, whatever clients write meanwhile`]
+        : []),
+      ...this.libraries.lines,
+    ];
+  }
+
+  async add({ fields, file, keyspace, origin }: Part): Promise<void> {
+    const name = new Bytes();
+    const databases = [...keyspace.usedDatabases()].filter(({ size }) => size > 0);
+    if (databases.length > 0 && origin !== this.origin) {
+      this.origin = origin;
+      this.density = await densityOf(this.target, this.room, file, fields);
+    }
+    for await (const batch of this.differences.of(keyspace)) this.write(batch);
+    // By now, the keys that have expired are gone.
+    for (const database of this.options.flushes ? databases : [])
+      forEachKey(database, (record) => this.restored.add(database.index, keyspace.records.key(record, name)));
+  }
+
+  /** Deletes the chosen keys that the restore lacks. It must be called after the last `add`. */
+  async addDeletions(): Promise<void> {
+    const { options, restored, sender, target } = this;
+    const info = await poll(target, () => completeInfo(target));
+    for (const [, index] of info.matchAll(/^db(\d+):keys=[1-9]/gm)) {
+      const database = Number(index);
+      const goes = (key: Bytes): boolean =>
+        !restored.has(database, key) && isChosen(options, database, key) && options.covers?.(database, key) !== false;
+      if (options.databases?.includes(database) === false) continue;
+      let cursor = '0';
+      do {
+        const words = ['SCAN', cursor, 'MATCH', options.pattern ?? '*', 'COUNT', KEYS_AT_ONCE];
+        const [next, keys] = (await sender.command(database, ...words)) as [Buffer, Buffer[]];
+        const going = keys.filter((key) => goes(new Bytes(key)));
+        for await (const batch of this.differences.deletionsOf(database, going)) this.write(batch);
+        cursor = String(next);
+      } while (cursor !== '0');
+    }
+  }
+
+  async apply(record: UndoRun['record']): Promise<{ applier: Applier; refusal: string }> {
+    const { files, libraries, room, sender, target } = this;
+    const applier = new Applier(sender, {
+      overdraftBytes: room.overdraftBytes,
+      slotOf: await slotFinderOf(target),
+      ...(record && { record }),
+    });
+    let doneBytes = 0;
+    try {
+      const refusal = await applyLibraries(sender, libraries);
+      await record?.(
+        LIBRARIES,
+        libraries.names.map((name) => Buffer.from(name, 'latin1')),
+      );
+      for (const file of files) {
+        for (const [batch, bytes] of file.batches()) {
+          await applier.apply(batch);
+          target.report(`${Math.floor((100 * (doneBytes += bytes)) / this.bytes)} %`);
+        }
+      }
+      return { applier, refusal: refusal || (libraries.obstacles.at(0) ?? '') };
+    } finally {
+      sender.close();
+    }
+  }
+
+  close(): void {
+    this.sender.close();
+    for (const file of this.files) file.close();
+  }
+
+  private get bytes(): number {
+    return this.files[0].bytes + this.files[1].bytes;
+  }
+
+  private write({ changes, database }: SizedBatch): void {
+    if (this.bytes >= this.checkedBytes) {
+      requireScratch(this.target.world.files, this.options, CHECKED_EVERY_BYTES);
+      this.checkedBytes = this.bytes + CHECKED_EVERY_BYTES;
+    }
+    this.files[0].add({ database, changes: changes.filter(({ growsBy }) => growsBy <= 0) });
+    this.files[1].add({ database, changes: changes.filter(({ growsBy }) => growsBy > 0) });
+  }
 }

@@ -32,14 +32,17 @@ const DELETION = v.object({
   number: v.number(),
   /** A flush or a swap with its databases, as in `FLUSHDB 0`. `DEL` stands for a sharp drop of keys. */
   command: v.string(),
-  /** For a tenant's flush: the pattern of its keys. */
+  /** The pattern of a tenant's keys, or of those that explain a drop; and the databases of a drop. */
   pattern: v.exactOptional(v.string()),
+  databases: v.exactOptional(v.array(v.number())),
   sender: v.nullable(SENDER),
   keys: v.number(),
   times: v.number(),
   /** When it began and ended, by the clock of the keyspace. */
   atMs: v.number(),
   endMs: v.number(),
+  /** Whether a clock was set back, so that this time has come before. */
+  isRepeated: v.exactOptional(v.boolean()),
   isUndoable: v.boolean(),
 });
 
@@ -88,8 +91,12 @@ export function repetitionKey({ command, pattern, sender }: Deletion): string {
 }
 
 export function mergeDeletions(one: Deletion, other: Deletion): Deletion {
+  const { databases, pattern, ...rest } = one;
   return {
-    ...one,
+    ...rest,
+    ...(pattern !== undefined && pattern === other.pattern && { pattern }),
+    ...(databases && other.databases && { databases: [...new Set([...databases, ...other.databases])] }),
+    ...(other.isRepeated === true && { isRepeated: true }),
     sender: one.sender ?? other.sender,
     keys: one.keys + other.keys,
     times: one.times + other.times,
@@ -100,7 +107,8 @@ export function mergeDeletions(one: Deletion, other: Deletion): Deletion {
 }
 
 /** The text of the event. @param server the address of a server that is in no cluster */
-export function deletionText({ atMs, command, isUndoable, keys, pattern, times }: Deletion, server?: string): string {
+export function deletionText(deletion: Deletion, server?: string): string {
+  const { atMs, command, isRepeated, isUndoable, keys, pattern, times } = deletion;
   const isSwap = command.startsWith('SWAPDB');
   const cause = times > 1 ? `${command}, sent ${times} times,` : command;
   const what = command === 'DEL' ? `DROP ${keys}` : `${isSwap ? 'SWAP' : 'FLUSH'} ${keys} (${cause})`;
@@ -108,9 +116,14 @@ export function deletionText({ atMs, command, isUndoable, keys, pattern, times }
   // With a fraction, a restore has the writes of that second up to its flush.
   const isFlush = command !== 'DEL' && pattern === undefined;
   const at = timeText(atMs).replace(isFlush ? '.000' : /\.\d+/, isFlush ? '.001' : '');
+  const databases = deletion.databases ?? command.match(/\d+/g) ?? [];
+  // With a pattern, a restore leaves the function libraries alone, as FLUSHALL has done.
+  const match = pattern ?? (isFlush && databases.length === 0 ? '*' : undefined);
   const undo = [
     `slotcache backups restore --at ${at}`,
-    ...(pattern === undefined ? [] : ['--match', shellWord(pattern)]),
+    ...(isRepeated === true && !isFlush ? ['--later'] : []),
+    ...(databases.length === 0 ? [] : ['--database', databases.join(',')]),
+    ...(match === undefined ? [] : ['--match', shellWord(match)]),
     ...(isSwap ? ['--flush'] : []),
     ...(server === undefined ? [] : ['--standalone', shellWord(server)]),
     // A key that is written after a flush has begun anew, as a counter does, so there its old value must return.

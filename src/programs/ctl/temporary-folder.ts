@@ -1,7 +1,7 @@
 /**
  * The temporary folders of cachectl. Only their owner may enter them, because they hold keys or their names.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
+import { accessSync, constants, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 import { systemReason } from '../../base';
@@ -9,11 +9,22 @@ import { EXIT, Failure } from './failure';
 
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-export function makeTemporaryFolder(purpose: 'mirror' | 'restore'): string {
+/** On many systems /tmp is memory, which the data nodes need. */
+function diskFolder(): string {
   try {
-    return mkdtempSync(resolve(tmpdir(), `slotcache-${purpose}-`));
+    accessSync('/var/tmp', constants.W_OK);
+    return process.env.TMPDIR || '/var/tmp';
+  } catch {
+    return tmpdir();
+  }
+}
+
+export function makeTemporaryFolder(purpose: 'mirror' | 'restore'): string {
+  const parent = purpose === 'restore' ? diskFolder() : tmpdir();
+  try {
+    return mkdtempSync(resolve(parent, `slotcache-${purpose}-`));
   } catch (error) {
-    throw new Failure(EXIT.refused, `a ${purpose} needs a folder in ${tmpdir()}: ${systemReason(error)}; set TMPDIR`);
+    throw new Failure(EXIT.refused, `a ${purpose} needs a folder in ${parent}: ${systemReason(error)}; set TMPDIR`);
   }
 }
 

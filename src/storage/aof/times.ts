@@ -79,6 +79,8 @@ export function firstSecondOf(files: Files, increments: readonly string[]): numb
 }
 
 export const HISTORY_FOLDER = 'slotcache-history';
+/** The name under which SLOTCACHE HISTORY reads the record of a restore, with its second in place of a set. */
+export const RESTORED_FILE = 'restored';
 
 /** The reply to SLOTCACHE HISTORY. */
 export const HISTORY_LISTING = v.object({
@@ -95,6 +97,10 @@ export const HISTORY_LISTING = v.object({
   ),
   /** The writes of these streams beyond these offsets are in the files, but a failover has dropped them. */
   dropped: v.array(v.object({ stream: v.string(), offset: v.number() })),
+  /** A clock was set back, so the times in the files go back from one second to another. */
+  rewound: v.exactOptional(v.array(v.object({ from: v.number(), to: v.number() }))),
+  /** The restores whose changes are recorded. A node that cannot record them lacks this field. */
+  restored: v.exactOptional(v.array(v.object({ second: v.number(), size: v.number() }))),
 });
 
 export type HistoryListing = v.InferOutput<typeof HISTORY_LISTING>;

@@ -11,7 +11,6 @@
  *
  * A string is sent as SET if the eviction policy does not use its access data. The result is the same, in a
  * fraction of the time. Long strings are always sent as SET, because a payload would be another copy of them.
- * For a restore, a few short ones still go as RESTORE. That tells a cache to compress values instead of evicting them.
  */
 import { Bytes, type Output } from '../../base';
 import { writeBulk } from '../../resp';
@@ -28,10 +27,6 @@ import { PartFormat, type LargeValue, type SnapshotFormat } from './format';
 
 /** Longer strings are sent as SET instead of a payload. */
 const PAYLOAD_STRING_BYTES_MAX = 64 * 1024;
-
-const ANNOUNCED_EVERY = 32;
-/** The payload of a string is the same in all versions, and Redis 5 reads this one. */
-const STRING_VERSION = 9;
 
 const DEL = fixedWord('DEL');
 const ZREM = fixedWord('ZREM');
@@ -54,9 +49,6 @@ export class TransferFormat extends PartFormat implements SnapshotFormat {
   private readonly text = new Bytes();
   /** The last sorted set that the receiver was made to convert. */
   private converted: LargeValue | null = null;
-  /** @internal Whether the keys are those of a restore. */
-  isRestore = false;
-  private strings = 0;
 
   constructor(private readonly keyspace: Keyspace) {
     super();
@@ -74,15 +66,13 @@ export class TransferFormat extends PartFormat implements SnapshotFormat {
     const { eviction, records, types } = this.keyspace;
     const includesUsage = eviction.countsUses || eviction.timesUses;
     const isString = records.type(record) === TYPE_STRING;
-    const announces = isString && this.isRestore && this.strings++ % ANNOUNCED_EVERY === 0;
     if (isString) {
       const { length } = records.value(record, this.text);
-      if (!(includesUsage || announces) || length > PAYLOAD_STRING_BYTES_MAX)
-        return this.commands.whole(out, database, record);
+      if (!includesUsage || length > PAYLOAD_STRING_BYTES_MAX) return this.commands.whole(out, database, record);
     }
     const key = records.key(record, this.key);
     const expiryAtMs = records.expiry(record);
-    const payload = this.dumps.dump(database, record, false, announces ? STRING_VERSION : undefined);
+    const payload = this.dumps.dump(database, record, false);
     beginCommand(out, RESTORE_WORDS + (includesUsage ? 2 : 0), RESTORE);
     writeText(out, key);
     writeNumber(out, expiryAtMs === NO_EXPIRY ? 0 : expiryAtMs);

@@ -10,12 +10,21 @@ export const historyHandlers = {
   'SLOTCACHE HISTORY'(call: NodeCall): void {
     const failure = failureOf(() => {
       if (call.argc === 2) call.reply.bulk(Bytes.of(JSON.stringify(call.node.persistence.history.list())));
+      else if (call.argc === 4) noteRestored(call);
       else if (call.argc === 5) replyPiece(call);
       else call.reply.error('ERR syntax error');
     });
     if (failure !== null) call.reply.error(`ERR the history cannot be read: ${failure}`);
   },
 };
+
+function noteRestored(call: NodeCall): void {
+  const second = call.integer(2);
+  if (Number.isNaN(second)) return;
+  if (second < 0) return call.reply.error('ERR syntax error');
+  call.node.persistence.history.noteRestored(second, call.arg(3).copy());
+  call.reply.ok();
+}
 
 function replyPiece(call: NodeCall): void {
   const { persistence, world } = call.node;

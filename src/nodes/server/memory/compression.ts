@@ -50,7 +50,7 @@ function savedBytesMaxOf(node: DataNode): number {
   if (node.replication.feeds.all.some((feed) => !(feed.knowsCodec || feed.isObserver || feed.wantsOnlySnapshot)))
     return 0;
   // Plain values can still fill the memory when compression has stopped.
-  return Math.max(0, node.diskSpace.plainBytesMax - maxmemory);
+  return Math.max(0, node.diskSpace.shares.plainBytesMax - maxmemory);
 }
 
 function hasDistrust(node: DataNode): boolean {

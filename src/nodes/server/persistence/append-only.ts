@@ -16,12 +16,12 @@
  * (append-health.ts). A start does not rely on the syncs of the former process either: it makes the end of the file
  * durable again before it appends (`AofDirectory.renewLast`).
  */
-import { assert, AwakeClock, CacheError, EMPTY_BUFFER, type LogLevel } from '../../../base';
+import { assert, AwakeClock, CacheError, EMPTY_BUFFER, isDiskFull, type LogLevel } from '../../../base';
 import { AofDirectory, AofWriter, firstSecondOf, type FileOperation, type JournalSink } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { AppendHealth } from './append-health';
 import { LogFile } from './log-file';
-import { failureOf, isDiskFull, reasonOf } from './paths';
+import { failureOf, reasonOf } from './paths';
 
 /** Under `everysec`, older bytes at risk are synced on another thread, and still older ones make replies wait. */
 const SYNC_AT_RISK_MS = 800;
@@ -409,6 +409,7 @@ export class AppendOnly implements JournalSink {
     const { streamPosition } = this.node.replication;
     this.current!.write(buffer, start, end, stamp, streamPosition);
     this.stampedSeconds = second;
+    if (stamp !== null && persistence.times === null) persistence.history.times.note(stamp);
     this.writtenStreamOffset = streamPosition?.offset ?? NO_OFFSET;
     this.current!.writtenOffset = this.node.journal.offset;
     this.needsSync ||= values['appendfsync'] === 'always';
@@ -446,7 +447,7 @@ export class AppendOnly implements JournalSink {
     try {
       journal.commit();
     } catch (error) {
-      if (isDiskFull(error) && this.node.persistence.history.giveWay()) return this.tryCommit();
+      if (isDiskFull(error) && this.node.persistence.history.giveWay(true)) return this.tryCommit();
       this.health.writeFailed(error);
       diskHold.closeAll();
       return false;

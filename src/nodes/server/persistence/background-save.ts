@@ -8,7 +8,7 @@
  *
  * A temporary file that cannot be removed is left to the next start.
  */
-import { CacheError, ignore } from '../../../base';
+import { CacheError, ignore, isDiskFull } from '../../../base';
 import { RDB_VERSION, SnapshotFile, type SnapshotOptions } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { failureOf, namesIn, pathIn, reasonOf, UNFINISHED_SNAPSHOT } from './paths';
@@ -333,6 +333,9 @@ export class BackgroundSave {
   }
 
   private failed(error: unknown): void {
+    // A failed save stops the writes.
+    if (isDiskFull(error))
+      this.node.persistence.history.giveWay(this.node.settings.values['stop-writes-on-bgsave-error']);
     this.node.world.log('warning', `Background saving error: ${reasonOf(error)}`);
     this.setFailed(true);
   }

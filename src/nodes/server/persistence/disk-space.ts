@@ -1,24 +1,21 @@
 /**
- * The room on the disk of a data node, for its metrics and for the warning of the config servers.
+ * The room on the disk of a data node: the facts for the rule that divides it (base/system/disk-rule.ts), its metrics, and the
+ * warning of the config servers.
  */
-import { CacheError, GIB } from '../../../base';
+import { CacheError, divideDisk, type DiskShares } from '../../../base';
 import type { Sample } from '../../../parts/prometheus';
 import type { DataNode } from '../data-node';
 
 const MEASURE_EVERY_MS = 2000;
-const RESERVE_SHARE = 0.1;
-const RESERVE_BYTES_MAX = GIB;
+/** A quota may be raised, so one that was met is believed only for so long. */
+const QUOTA_MS = 3_600_000;
 
 type Space = Readonly<Record<'freeBytes' | 'totalBytes', number>> | null;
-
-/** The bytes that should stay free on a disk of this size. */
-export function reserveOf(totalBytes: number): number {
-  return Math.min(RESERVE_BYTES_MAX, RESERVE_SHARE * totalBytes);
-}
 
 export class DiskSpace {
   private space: Space = null;
   private measuredMs = -Infinity;
+  private quota = { bytes: Infinity, untilMs: -Infinity };
 
   constructor(private readonly node: DataNode) {}
 
@@ -28,19 +25,52 @@ export class DiskSpace {
     const space = this.recent();
     if (space === null) return null;
     const snapshotBytes = persistence.isSnapshotRunning ? 0 : memory.plainBytes;
-    return space.freeBytes < reserveOf(space.totalBytes) + snapshotBytes ? space.freeBytes : null;
+    return space.freeBytes < this.sharesOf(space).reserveBytes + snapshotBytes ? space.freeBytes : null;
   }
 
-  /** How much data the disk has room for. Files hold plain values. */
-  get plainBytesMax(): number {
-    const { persistence, settings } = this.node;
-    const space = this.recent();
-    if (space === null) return Infinity;
+  /** Measures anew. */
+  divide(): DiskShares {
+    this.measuredMs = -Infinity;
+    return this.shares;
+  }
+
+  get shares(): DiskShares {
+    return this.sharesOf(this.recent());
+  }
+
+  /** A write has found no room. If the file system shows much, the files of this node have reached a quota. */
+  noteFull(): void {
+    const { persistence, world } = this.node;
+    const bytes = persistence.appendOnly.currentBytes + persistence.history.bytes;
+    const space = measure(this.node);
+    if (space === null || space.freeBytes > bytes)
+      this.quota = { bytes, untilMs: world.clock.monotonicMs() + QUOTA_MS };
+  }
+
+  private sharesOf(space: Space): DiskShares {
+    const { memory, persistence, settings, world } = this.node;
     const { appendonly, save } = settings.values;
-    // The append-only file doubles before it is rewritten, and then joins the history. A snapshot is written beside the last.
-    const copies = appendonly ? 3 + (persistence.history.isKept ? 2 : 0) + Number(save.length > 0) : 2;
-    const ownBytes = appendonly ? persistence.appendOnly.currentBytes : 0;
-    return (space.freeBytes + ownBytes - reserveOf(space.totalBytes)) / copies;
+    const { bytes: historyBytes, keepMs } = persistence.history;
+    const liveBytes = appendonly ? persistence.appendOnly.currentBytes : 0;
+    const quotaBytes = world.clock.monotonicMs() < this.quota.untilMs ? this.quota.bytes : Infinity;
+    // The append-only file doubles before it is rewritten. A snapshot is written beside the last.
+    const copies = appendonly ? 3 + Number(save.length > 0) : 2;
+    const facts = {
+      totalBytes: Infinity,
+      freeBytes: Infinity,
+      ...space,
+      plainBytes: memory.plainBytes,
+      liveBytes,
+      historyBytes,
+      copies,
+      keepMs,
+    };
+    const shares = divideDisk(facts);
+    if (quotaBytes === Infinity) return shares;
+    // A quota is only a guess, so it limits the history, but not the data.
+    const freeBytes = Math.min(facts.freeBytes, quotaBytes - liveBytes - historyBytes);
+    const { historyBytesMax, rewriteBytes } = divideDisk({ ...facts, totalBytes: quotaBytes, freeBytes });
+    return { ...shares, historyBytesMax, rewriteBytes };
   }
 
   *samples(): Iterable<Sample> {

@@ -4,35 +4,51 @@
  * A base with its increments is a *set*. Those of the past are in the folder `slotcache-history`:
  *
  *   <second>.<name of the file>           the files of the set that was replaced in that second
- *   <second>.dropped.<stream>.<offset>    a failover has dropped what this node had of that stream beyond that offset
  *
  * The base of a set is moved first and deleted first. So after a crash, a set with a base is whole or lacks only its end.
- *
- * The history is a convenience, while other files may be the only copy of their data. So it is the first to go when the
- * disk is short: before data that were set aside, before the warning `disk-low`, and before a write would be refused.
+ * The folder has some marks too (history-marks.ts). base/system/disk-rule.ts says which sets go before their time.
  */
-import { CacheError, DISK_SHARE_MAX, periodMs, SECOND_MS, sum } from '../../../base';
-import { firstSecondOf, HISTORY_FOLDER, type HistoryListing, type HistorySet } from '../../../storage';
+import { CacheError, earlySetsOf, HOUR_MS, MINUTE_MS, periodMs, SECOND_MS, sum } from '../../../base';
+import { timeText } from '../../../parts/documents';
+import { firstSecondOf, HISTORY_FOLDER, RESTORED_FILE, type HistoryListing, type HistorySet } from '../../../storage';
 import type { DataNode } from '../data-node';
-import { reserveOf } from './disk-space';
+import { HistoryMarks, type Spared } from './history-marks';
+import { NotedTimes } from './noted-times';
 import { failureOf, fileNameOf, namesIn, pathIn } from './paths';
 
-const REVIEW_EVERY_MS = 1000;
+const REVIEW_EVERY_MS = 250;
+/** A set that was read is spared for so long, because a preview is followed by its restore. Its age counts again much sooner. */
+const READ_MS = { spared: HOUR_MS, unexpired: MINUTE_MS };
+const REPLACEMENTS_KNOWN = 64;
+/** The sets of this last stretch of time stay while it is open whether a deletion is a mistake. */
+const OPEN_MS = 3000;
+const LOG_EVERY_MS = 10 * MINUTE_MS;
 const BASE = /\.\d+\.base\.(rdb|aof)$/;
 const INCREMENT = /\.(\d+)\.incr\.aof$/;
-const DROPPED = /^(\d+)\.dropped\.([0-9a-f]{40})\.(\d+)$/;
 /** The id of the set that the manifest names. */
 const LIVE = 0;
 
 export class HistoryFiles {
-  /** The earliest second that can be restored; 0 if there is none. */
-  since = 0;
-  /** Whether the history begins with the first files of this node. */
-  isWhole = false;
+  /** Whether many keys are being deleted, which may be a mistake. */
+  isDeletionOpen = false;
+  readonly times = new NotedTimes((from, to) => this.dueMarks.add(`${from}.rewound.${to}`));
+  /** The first second of the oldest set, and that of the live one; 0 if there is none. */
+  private firstSecond = 0;
+  private liveSecond = 0;
+  private hasFirstFiles = false;
   /** The sets of the past, the oldest first; null if the folder must be read again. */
   private sets: HistorySet[] | null = null;
   private readonly known = new Map<number, HistorySet>();
   private reviewAtMs = 0;
+  private logAtMs = 0;
+  private spared: readonly Spared[] = [];
+  /** When each base was last read, by its name; monotonic. */
+  private readonly readMs = new Map<string, number>();
+  /** When the last sets were replaced, by their ids; monotonic. After a wrong clock, an id says nothing about that. */
+  private readonly replacedMs = new Map<number, number>();
+  /** The marks that the next review writes. */
+  private readonly dueDeletions = new Map<number, Spared>();
+  private readonly dueMarks = new Set<string>();
 
   constructor(private readonly node: DataNode) {}
 
@@ -44,7 +60,37 @@ export class HistoryFiles {
     return pathIn(this.node.settings.values['dir'], HISTORY_FOLDER);
   }
 
-  private get keepMs(): number {
+  /** The earliest second that can be restored; 0 if there is none. */
+  get since(): number {
+    return this.firstSecond && Math.max(this.firstSecond, this.oldestSecond);
+  }
+
+  /** Whether the history begins with the first files of this node. */
+  get isWhole(): boolean {
+    return this.hasFirstFiles && this.since === this.firstSecond;
+  }
+
+  /** The size of the sets of the past. */
+  get bytes(): number {
+    return sum([...this.known.values()], bytesOf);
+  }
+
+  /** Deleted data leave the disk only with their set. So the live one must be replaced in time, unless it has no writes. */
+  get isLiveSetOld(): boolean {
+    const { keepMs, liveSecond, times } = this;
+    if (!this.isKept || this.sets === null || liveSecond === 0) return false;
+    return times.lastSecond >= liveSecond && (this.nowSecond - liveSecond) * SECOND_MS > keepMs / 2;
+  }
+
+  private get marks(): HistoryMarks {
+    return new HistoryMarks(this.node.world.files, this.folder);
+  }
+
+  private get oldestSecond(): number {
+    return this.keepMs === 0 ? Infinity : this.nowSecond - this.keepMs / SECOND_MS;
+  }
+
+  get keepMs(): number {
     return periodMs(this.node.settings.values['history-keep']) ?? 0;
   }
 
@@ -63,9 +109,14 @@ export class HistoryFiles {
       // A crash has interrupted the move.
       return newest?.files[0].name === fileNameOf(base) ? pathIn(this.folder, `${newest.id}.`) : null;
     }
-    if (firstSecondOf(files, increments) === null) return null;
+    const from = firstSecondOf(files, increments);
+    if (from === null) return null;
     files.makeDirectory(this.folder);
-    return pathIn(this.folder, `${Math.max(this.nowSecond, (newest?.id ?? 0) + 1)}.`);
+    const marked = [...this.spared, ...this.dueDeletions.values()].map(({ second }) => second);
+    const id = Math.max(this.nowSecond, from - 1, (newest?.id ?? 0) + 1, this.newestId + 1, ...marked);
+    this.replacedMs.set(id, this.node.world.clock.monotonicMs());
+    if (this.replacedMs.size > REPLACEMENTS_KNOWN) this.replacedMs.delete(this.replacedMs.keys().next().value!);
+    return pathIn(this.folder, `${id}.`);
   }
 
   /** Must be called when sets were added or have begun, and when a setting has changed. */
@@ -79,66 +130,109 @@ export class HistoryFiles {
     const { files, log } = this.node.world;
     if (this.keepMs === 0 || !this.node.settings.values['appendonly']) return;
     const failure = failureOf(() => {
-      files.makeDirectory(this.folder);
-      for (const stream of streams)
-        files.create(pathIn(this.folder, `${this.nowSecond}.dropped.${stream}.${offset}`)).close();
+      for (const stream of streams) this.marks.add(`${this.nowSecond}.dropped.${stream}.${offset}`);
       for (const path of [this.folder, this.node.settings.values['dir']]) files.syncDirectory(path);
     });
     if (failure === null) return;
     log('warning', `The history is deleted, because its dropped writes cannot be marked: ${failure}`);
-    this.giveWay();
+    failureOf(() => this.removeNow(this.readSets()));
+  }
+
+  /** Spares the files that can undo a deletion of so many keys. They are those that were live so long ago. */
+  noteDeletion(keys: number, agoMs = 0): void {
+    const beganMs = this.node.world.clock.monotonicMs() - agoMs;
+    const replaced = [...this.replacedMs].find(([, atMs]) => atMs >= beganMs)?.[0];
+    const second = replaced ?? Math.max(this.nowSecond, this.newestId + 1, this.liveSecond - 1);
+    // Deletions in different sets need a mark each.
+    const liveKey = replaced ?? -this.newestId;
+    const from = Math.floor((this.node.clock.wallMs() - agoMs + 1) / SECOND_MS) + Number(agoMs === 0);
+    this.dueDeletions.set(liveKey, { second, from, keys: Math.max(keys, this.dueDeletions.get(liveKey)?.keys ?? 0) });
+  }
+
+  private get newestId(): number {
+    return Math.max(this.sets?.at(-1)?.id ?? 0, ...this.replacedMs.keys());
+  }
+
+  /** Adds to the record of what the restore of a second has changed. @throws CacheError FILE_FAILED */
+  noteRestored(second: number, hashes: Uint8Array): void {
+    if (this.isKept) this.marks.add(`${second}.${RESTORED_FILE}`, hashes);
   }
 
   /** @throws CacheError FILE_FAILED */
   list(): HistoryListing {
-    const isKept = this.keepMs > 0;
+    const { keepMs, oldestSecond } = this;
+    failureOf(() => this.writeDueMarks());
+    const sets = keepMs > 0 ? [...this.readSets(), ...this.liveSet()] : [];
     return {
       nowMs: this.node.clock.wallMs(),
-      sets: isKept ? [...this.readSets(), ...this.liveSet()] : [],
-      dropped: namesIn(this.node.world.files, this.folder).flatMap((name) => {
-        const [, , stream, offset] = DROPPED.exec(name) ?? [];
-        return stream === undefined ? [] : { stream, offset: Number(offset) };
-      }),
+      sets: sets.map((set) => ({ ...set, from: Math.max(set.from, oldestSecond) })),
+      ...this.marks.listing,
     };
   }
 
-  /** Returns the path of a file of a listing, also if its set was replaced since; null if it is gone. */
+  /** Returns the path of a file of a listing, also if its set was replaced since; null if it is gone. That set is then spared. */
   pathOf(id: number, name: string): string | null {
-    const { appendOnly } = this.node.persistence;
+    if (name === RESTORED_FILE) return pathIn(this.folder, `${id}.${name}`);
+    const { persistence, world } = this.node;
+    const { appendOnly } = persistence;
     const parts = id === LIVE && appendOnly.state !== 'off' ? appendOnly.directory.parts : [];
     const live = parts.find(({ path }) => fileNameOf(path) === name);
-    if (live !== undefined) return live.path;
-    const sets = this.readSets().filter((set) => id === LIVE || set.id === id);
+    const sets = live === undefined ? this.readSets().filter((set) => id === LIVE || set.id === id) : [];
     const set = sets.findLast(({ files }) => files.some((file) => file.name === name));
-    return set === undefined ? null : pathIn(this.folder, `${set.id}.${name}`);
+    if (live === undefined && set === undefined) return null;
+    this.readMs.set(set?.files[0].name ?? fileNameOf(parts[0].path), world.clock.monotonicMs());
+    return live?.path ?? pathIn(this.folder, `${set!.id}.${name}`);
   }
 
-  /** Deletes all sets of the past at once, because the disk is full. Returns whether there were any. */
-  giveWay(): boolean {
-    let paths: string[] = [];
+  /**
+   * Deletes sets at once, because the disk is full. Returns whether there were any.
+   * @param isForWrite whether the writes of clients need the room. Only then a spared set goes, if no other is left.
+   */
+  giveWay(isForWrite: boolean): boolean {
+    let early: HistorySet[] = [];
     failureOf(() => {
-      paths = this.readSets().flatMap((set) => this.pathsOf(set));
-      for (const path of paths) this.node.world.files.remove(path);
+      const sets = this.readSets();
+      this.node.diskSpace.noteFull();
+      failureOf(() => this.writeDueMarks());
+      early = sets.filter((set) => !this.isSpared(set, sets));
+      if (early.length === 0 && isForWrite) early = sets.slice(0, 1);
+      this.removeNow(early);
     });
-    if (paths.length > 0) this.node.world.log('warning', 'The history is deleted, because the disk is full');
+    if (early.length > 0) this.logLoss(early, 'the disk is full');
+    return early.length > 0;
+  }
+
+  private removeNow(sets: readonly HistorySet[]): void {
     this.changed();
-    return paths.length > 0;
+    for (const path of sets.flatMap((set) => this.pathsOf(set))) this.node.world.files.remove(path);
   }
 
   /** Must be called regularly. */
   tick(): void {
     const { persistence, world } = this.node;
-    if (world.clock.monotonicMs() < this.reviewAtMs || !persistence.directoryLock.isHeld) return;
-    this.reviewAtMs = world.clock.monotonicMs() + REVIEW_EVERY_MS;
+    const nowMs = world.clock.monotonicMs();
+    if (nowMs < this.reviewAtMs || !persistence.directoryLock.isHeld) return;
+    this.reviewAtMs = nowMs + REVIEW_EVERY_MS;
     try {
       const isChanged = this.sets === null;
-      const sets = (this.sets ??= this.readSets());
-      const surplus = sets.splice(0, this.countSurplus(sets));
+      if (isChanged) this.spared = this.marks.spared;
+      this.sets ??= this.readSets();
+      failureOf(() => this.writeDueMarks());
+      const surplus = this.surplusOf(this.sets);
       if (!isChanged && surplus.length === 0) return;
       for (const set of surplus) world.files.rename(this.pathsOf(set)[0], pathIn(this.folder, `${set.id}.deleted`));
-      const oldest = this.keepMs === 0 ? undefined : (sets.at(0) ?? this.liveSet().at(0));
-      this.since = oldest?.from ?? 0;
-      this.isWhole = oldest?.files[0].name.includes('.1.base.') === true;
+      const sets = (this.sets = this.readSets());
+      const live = this.liveSet().at(0);
+      const oldest = this.keepMs === 0 ? undefined : (sets.at(0) ?? live);
+      this.firstSecond = oldest?.from ?? 0;
+      this.liveSecond = live?.from ?? 0;
+      // The files of a single server have their times in comments, which its load does not read.
+      if (live !== undefined && this.times.lastSecond === 0 && persistence.times === null)
+        this.times.note(
+          Math.floor((world.files.modifiedMs(persistence.appendOnly.directory.parts.at(-1)!.path) ?? 0) / SECOND_MS),
+        );
+      this.hasFirstFiles = oldest?.files[0].name.includes('.1.base.') === true;
+      for (const [name, atMs] of this.readMs) if (nowMs - atMs > READ_MS.spared) this.readMs.delete(name);
       this.removeUnused(sets);
     } catch (error) {
       if (!(error instanceof CacheError)) throw error;
@@ -147,25 +241,58 @@ export class HistoryFiles {
     }
   }
 
-  /** How many of the oldest sets must go. */
-  private countSurplus(sets: readonly HistorySet[]): number {
-    if (sets.length === 0) return 0;
-    const { memory, settings, world } = this.node;
-    const { dir } = settings.values;
-    const totalBytes = world.files.totalBytes(dir);
-    // Other nodes on the same disk may write a snapshot at the same time.
-    const neededBytes = 1.5 * reserveOf(totalBytes) + 2 * memory.plainBytes;
-    const bytesOf = ({ files }: HistorySet): number => sum(files, ({ size }) => size);
-    let keptBytes = sum(sets, bytesOf);
-    const bytesMax = Math.min(
-      DISK_SHARE_MAX * (totalBytes || Infinity),
-      keptBytes + world.files.freeBytes(dir) - neededBytes,
-    );
-    const oldestSecond = this.keepMs === 0 ? Infinity : this.nowSecond - this.keepMs / SECOND_MS;
-    let count = 0;
-    while (count < sets.length && (keptBytes > bytesMax || sets[count].to < oldestSecond))
-      keptBytes -= bytesOf(sets[count++]);
-    return count;
+  private writeDueMarks(): void {
+    const { dueDeletions, dueMarks, isKept, marks } = this;
+    if (dueMarks.size + dueDeletions.size === 0) return;
+    // During the load of its files, a node does not append to them yet.
+    if (!isKept && this.keepMs > 0 && this.node.settings.values['appendonly']) return;
+    const [names, deletions] = [[...dueMarks], [...dueDeletions.values()]];
+    dueMarks.clear();
+    dueDeletions.clear();
+    if (!isKept || this.node.world.files.isInMemory(this.node.settings.values['dir'])) return;
+    // A full disk may refuse the marks.
+    this.spared = [...this.spared, ...deletions];
+    for (const deletion of deletions) marks.spare(deletion, this.newestId);
+    this.spared = marks.spared;
+    for (const name of names) marks.add(name);
+  }
+
+  private surplusOf(sets: readonly HistorySet[]): HistorySet[] {
+    if (sets.length === 0 || this.keepMs === 0) return [...sets];
+    const expired = sets.filter((set) => set.to < this.oldestSecond && this.readAgoMs(set) > READ_MS.unexpired);
+    if (expired.length > 0) return expired;
+    const kept = sets.map((set) => ({ set, bytes: bytesOf(set), isSpared: this.isSpared(set, sets) }));
+    const early = earlySetsOf(kept, this.node.diskSpace.divide());
+    const nowMs = this.node.world.clock.monotonicMs();
+    const hasSpared = early.some(({ isSpared }) => isSpared);
+    const lost = early.map(({ set }) => set);
+    if (hasSpared) this.logLoss(lost, 'writes need its room');
+    else if (lost.length > 0 && nowMs >= this.logAtMs) {
+      this.logAtMs = nowMs + LOG_EVERY_MS;
+      this.logLoss(lost, 'it exceeds its share of the disk', 'notice');
+    }
+    return lost;
+  }
+
+  private readAgoMs({ files }: HistorySet): number {
+    return this.node.world.clock.monotonicMs() - (this.readMs.get(files[0].name) ?? -Infinity);
+  }
+
+  /** A deletion that comes during a rewrite is in the set after the first one that is replaced later. */
+  private isSpared(set: HistorySet, sets: readonly HistorySet[]): boolean {
+    const ageMs = this.node.world.clock.monotonicMs() - (this.replacedMs.get(set.id) ?? -Infinity);
+    // The undo of a mistake in this second begins before the last rewrite.
+    const isYoung = ageMs < (this.isDeletionOpen ? OPEN_MS : set === sets.at(-1) ? SECOND_MS : 0);
+    if (isYoung || this.readAgoMs(set) < READ_MS.spared) return true;
+    return this.spared.some(({ from, second }) => {
+      const [first, ...later] = sets.filter(({ id }) => id >= second);
+      return set === first || (later.slice(0, 2).includes(set) && set.from <= from);
+    });
+  }
+
+  private logLoss(sets: readonly HistorySet[], cause: string, level: 'notice' | 'warning' = 'warning'): void {
+    const until = timeText(Math.max(...sets.map(({ to }) => to)) * SECOND_MS);
+    this.node.world.log(level, `History from before ${until} is deleted early, because ${cause}`);
   }
 
   /** Another thread removes the files that belong to no set, because that can take seconds. */
@@ -173,10 +300,11 @@ export class HistoryFiles {
     const { files } = this.node.world;
     const ids = new Set(sets.map(({ id }) => id));
     // While a full sync runs, the set with the dropped writes is neither live nor here.
-    const marksUntil = this.keepMs === 0 ? Infinity : this.node.persistence.appendOnly.state === 'on' ? this.since : 0;
+    const marksUntil =
+      this.keepMs === 0 ? Infinity : this.node.persistence.appendOnly.state === 'on' ? this.firstSecond : 0;
     for (const name of namesIn(files, this.folder)) {
       const second = parseInt(name, 10);
-      const isUnused = DROPPED.test(name)
+      const isUnused = HistoryMarks.isMark(name)
         ? second + 1 < marksUntil && !this.isReplacing
         : second > 0 && !ids.has(second);
       if (isUnused) files.removeLater(pathIn(this.folder, name), () => undefined);
@@ -238,4 +366,8 @@ export class HistoryFiles {
   private pathsOf({ files, id }: HistorySet): string[] {
     return files.map(({ name }) => pathIn(this.folder, `${id}.${name}`));
   }
+}
+
+function bytesOf({ files }: HistorySet): number {
+  return sum(files, ({ size }) => size);
 }

@@ -57,8 +57,3 @@ export function namesIn(files: World['files'], directory: string): string[] {
     return [];
   }
 }
-
-export function isDiskFull(error: unknown): boolean {
-  const { code } = ((error as Error).cause ?? {}) as NodeJS.ErrnoException;
-  return code === 'ENOSPC' || code === 'EDQUOT';
-}

@@ -8,11 +8,11 @@
  * valid until the new base is complete and synced and the manifest names it. A failed rewrite loses nothing: the
  * increments stay, and the next rewrite replaces them too.
  */
-import { CacheError } from '../../../base';
+import { CacheError, isDiskFull, MIB } from '../../../base';
 import { SnapshotFile, type FileOperation, type RewritePaths } from '../../../storage';
 import type { DataNode } from '../data-node';
 import type { AppendOnly } from './append-only';
-import { isDiskFull, reasonOf } from './paths';
+import { reasonOf } from './paths';
 import { rdbOptions } from './snapshot-options';
 import { SnapshotRun } from './snapshot-run';
 
@@ -25,6 +25,8 @@ const RETRY_AFTER_MS = 5000;
  * Failed rewrites leave additional increments, and so does Redis. If there are more than these, a rewrite merges them.
  */
 const INCREMENTS_MAX = 16;
+/** The default of `auto-aof-rewrite-min-size`, which a small disk lowers. */
+const USUAL_MIN_BYTES = 64 * MIB;
 /** The next move of a plan begins within this time. */
 const BETWEEN_MOVES_MS = 5000;
 
@@ -251,7 +253,7 @@ export class Rewrite {
 
   private failed(error: unknown): void {
     const { world } = this.node;
-    if (isDiskFull(error)) this.node.persistence.history.giveWay();
+    if (isDiskFull(error)) this.node.persistence.history.giveWay(this.isNeeded);
     this.hasFailed = true;
     this.consecutiveFailures++;
     const delayMinutes = Math.min(DELAY_MINUTES_MAX, 2 ** (this.consecutiveFailures - FAILURES_FREE));
@@ -272,9 +274,11 @@ export class Rewrite {
     if (this.waitsForMoves()) return;
     const growth = this.growthPercent();
     const { values } = node.settings;
-    const { loadPeak } = node.persistence;
+    const { history, loadPeak } = node.persistence;
     const percentage = values['auto-aof-rewrite-percentage'];
-    const isLarge = appendOnly.currentBytes > values['auto-aof-rewrite-min-size'];
+    const minBytes = values['auto-aof-rewrite-min-size'];
+    const sharedBytes = minBytes === USUAL_MIN_BYTES ? node.diskSpace.shares.rewriteBytes : Infinity;
+    const isLarge = appendOnly.currentBytes > Math.min(minBytes, Math.max(MIB, sharedBytes));
     if (percentage > 0 && isLarge && growth >= percentage) {
       node.world.log('notice', `Starting automatic rewriting of AOF on ${growth}% growth`);
       this.begin();
@@ -283,6 +287,9 @@ export class Rewrite {
       this.begin();
     } else if (percentage > 0 && appendOnly.directory.parts.length > INCREMENTS_MAX) {
       node.world.log('notice', 'Starting automatic rewriting of AOF: it has many increments');
+      this.begin();
+    } else if (percentage > 0 && history.isLiveSetOld) {
+      node.world.log('notice', 'Starting automatic rewriting of AOF: what was deleted must go with history-keep');
       this.begin();
     }
   }

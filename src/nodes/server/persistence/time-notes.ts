@@ -15,9 +15,7 @@ import {
   type TimeNote,
 } from '../../../storage';
 import type { DataNode } from '../data-node';
-
-/** A new master or a long script may be a little behind the last note. A clock that is further behind was corrected. */
-const BEHIND_SECONDS_MAX = 60;
+import { BEHIND_SECONDS_MAX } from './noted-times';
 
 export class TimeNotes implements JournalPreface {
   /** The last note in the data, with the placement that holds there. */
@@ -38,6 +36,7 @@ export class TimeNotes implements JournalPreface {
   take(words: readonly string[]): void {
     const note = readTimeNote(words);
     this.last = { ...note, placement: note.placement ?? this.last?.placement ?? null };
+    if (!note.isOwn) this.node.persistence.history.times.note(note.second);
     if (note.placement !== null) this.comparePlacements();
   }
 
@@ -56,6 +55,7 @@ export class TimeNotes implements JournalPreface {
     const note = { second: isNoted ? last.second : second, placement, isOwn: false };
     this.last = { ...note, placement: placement ?? last?.placement ?? null };
     this.isPlacementDue = false;
+    node.persistence.history.times.note(note.second);
     return commandOf(note);
   }
 

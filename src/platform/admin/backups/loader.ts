@@ -1,34 +1,38 @@
 /**
- * Loads the files of a backup, or the history of a cluster, in a process of its own, because decoding a large value takes seconds and much memory.
+ * Loads the files of a backup, or the history of a cluster, in a process of its own (loader-process.ts).
  *
- * The job has passwords, so it travels over the IPC channel. The process ends when that channel closes, and so does not
- * outlive the admin. Files in S3 are first copied to a scratch folder, one at a time, because their checksum must be right
- * before a key is sent.
+ * Files in S3 are first copied to a scratch folder, one at a time, because their checksum must be right before a key is sent.
  */
-import { fork } from 'node:child_process';
-import { once } from 'node:events';
 import { mkdir, rm } from 'node:fs/promises';
-import { freemem } from 'node:os';
 import { join, resolve } from 'node:path';
-import { CacheError, MINUTE_MS, realWorld, replaceFileLater, SECOND_MS, type World, packagePath } from '../../../base';
+import { CacheError, MINUTE_MS, realWorld, replaceFileLater, SECOND_MS, type World } from '../../../base';
 import {
   DirectoryDestination,
-  findShortage,
   loadRdb,
   notFound,
-  prepareUndo,
+  NOTHING_LOADED,
+  preparePast,
   Problem,
   readHistories,
-  sourcesAt,
+  RestoreRecord,
+  Room,
+  roomFor,
+  scratchIn,
+  secondText,
+  slotFinderOf,
+  sumOfLoads,
+  type Loaded as LoadedKeys,
   type RdbFile,
   type RestoreContext,
   type Shortage,
 } from '../../../operations';
+import { shellWord } from '../../../parts/documents';
 import { accessOf, connectWith, sourceOf } from '../clusters/access';
 import { Control } from '../clusters/control';
 import { endpointOf, nodesOf, type ClusterRecord } from '../clusters/records';
 import type { Undo } from '../plans/plan';
 import type { Platform } from '../platform';
+import { LoaderProcess } from './loader-process';
 import type { Backup } from './records';
 import { pathOf, placeOf } from './storage';
 
@@ -39,6 +43,8 @@ export interface LoadJob {
   readonly scratch: string;
   /** With it, the files are only decoded and measured, and nothing is sent. */
   readonly check?: { readonly flushes: boolean };
+  /** Whether the cluster is new or was flushed, so that each key in it is newer than the backup. */
+  readonly isEmpty?: boolean;
 }
 
 export interface UndoJob extends Pick<LoadJob, 'cluster' | 'scratch'> {
@@ -46,10 +52,10 @@ export interface UndoJob extends Pick<LoadJob, 'cluster' | 'scratch'> {
   readonly isPreview: boolean;
 }
 
-/** A load counts the keys, and a check looks for a shortage. The preview of an undo has lines, and its run counts evictions. */
-type Loaded = Readonly<{ keys: number; shortage: Shortage | null; lines?: readonly string[]; evicted?: number }>;
-type Outcome = Loaded | { readonly failure: string; readonly isLasting: boolean };
-type LoadMessage = Outcome | { readonly progress: string } | { readonly log: Parameters<World['log']> };
+/** A check looks for a shortage. The preview of an undo has lines, and its run counts the evictions that nobody has expected. */
+export type Loaded = LoadedKeys & Readonly<{ shortage: Shortage | null; lines?: readonly string[]; evicted?: number }>;
+export type Outcome = Loaded | { readonly failure: string; readonly isLasting: boolean };
+export type LoadMessage = Outcome | { readonly progress: string } | { readonly log: Parameters<World['log']> };
 
 const CONNECT_MS_MAX = 10_000;
 
@@ -81,7 +87,7 @@ export async function requireRoom(
   throw new Problem('refused', `${shortage.text}. No key was restored; ${remedies.join(', or ')}`);
 }
 
-/** Resolves when the process has ended. Rejects with a Problem if another try would fail in the same way. */
+/** Rejects with a Problem if another try would fail in the same way. */
 export async function loadInProcess(
   world: World,
   job: LoadJob | UndoJob,
@@ -89,30 +95,7 @@ export async function loadInProcess(
   report: (progress: string) => void,
 ): Promise<Loaded> {
   signal.throwIfAborted();
-  const child = fork(packagePath('dist', 'bin', 'admin', 'loader.js'), {
-    execArgv: [],
-    stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
-  });
-  const kill = (): void => void child.kill('SIGKILL');
-  const outcomes: Outcome[] = [];
-  signal.addEventListener('abort', kill);
-  child.once('spawn', () => child.send(job, () => undefined));
-  child.on('message', (message: LoadMessage) => {
-    if ('progress' in message) return report(message.progress);
-    if ('log' in message) return world.log(...message.log);
-    outcomes.push(message);
-    kill();
-  });
-  try {
-    await once(child, 'exit');
-  } finally {
-    signal.removeEventListener('abort', kill);
-    await rm(job.scratch, { recursive: true, force: true });
-  }
-  if (outcomes.length === 0) throw new Error(`the loader has ended with ${child.signalCode ?? child.exitCode}`);
-  const [outcome] = outcomes;
-  if ('keys' in outcome) return outcome;
-  throw outcome.isLasting ? new Problem('refused', outcome.failure) : new Error(outcome.failure);
+  return new LoaderProcess(world, job).result(signal, report);
 }
 
 /** Each connection goes to the next proxy. */
@@ -123,8 +106,15 @@ export function connectorOf({ timers }: World, cluster: ClusterRecord): RestoreC
     connectWith(timers, proxies[connections++ % proxies.length], { ...options, protocol: 2, limitMs: CONNECT_MS_MAX });
 }
 
-/** The work of that process. Never rejects. */
-export async function runLoadJob(job: LoadJob | UndoJob, tell: (message: LoadMessage) => void): Promise<void> {
+/**
+ * The work of that process. Never rejects.
+ * @param confirmation resolves when the plan of a preview shall run
+ */
+export async function runLoadJob(
+  job: LoadJob | UndoJob,
+  tell: (message: LoadMessage) => void,
+  confirmation: () => Promise<unknown>,
+): Promise<void> {
   const world = realWorld({ log: (...log) => tell({ log }) });
   const { signal } = new AbortController();
   const connect = connectorOf(world, job.cluster);
@@ -135,28 +125,31 @@ export async function runLoadJob(job: LoadJob | UndoJob, tell: (message: LoadMes
   };
   const control = new Control(world.timers, job.cluster);
   const context = { connect, control, signal, world, patienceMs: MINUTE_MS, report };
-  if ('undo' in job)
-    return goBack(context, job).then(tell, (error: Error) =>
-      tell({ failure: error.message, isLasting: error instanceof Problem || job.isPreview }),
+  if ('undo' in job) {
+    const confirm = (preview: Loaded): Promise<unknown> => (tell(preview), confirmation());
+    return goBack(context, job, confirm).then(tell, (error: Error) =>
+      tell({ failure: error.message, isLasting: true }),
     );
-  const { backup, check } = job;
-  let keys = 0;
+  }
+  const { backup, check, isEmpty = false } = job;
+  let loaded = NOTHING_LOADED;
   let done = 0;
   let current = '';
   const files = filesOf(world, job, signal, (name) => (current = name));
   try {
-    if (check !== undefined) return tell({ keys, shortage: await findShortage(context, files, check.flushes) });
+    if (check !== undefined)
+      return tell({ ...loaded, shortage: (await roomFor(context, files, check.flushes)).shortage });
+    const { overdraftBytes } = await Room.read(context, true);
+    const how = { isEmpty, overdraftBytes, slotOf: await slotFinderOf(context) };
     for await (const file of files) {
-      const loaded = await loadRdb(world, file, connect, signal, (share) =>
-        report(`${Math.floor((100 * (done + share)) / backup.files.length)} %`),
-      );
-      keys += loaded.keys;
+      const progress = (share: number): void => report(`${Math.floor((100 * (done + share)) / backup.files.length)} %`);
+      loaded = sumOfLoads(loaded, await loadRdb(world, file, connect, signal, progress, how));
       done++;
     }
-    tell({ keys, shortage: null });
+    tell(loaded.failure === '' ? { ...loaded, shortage: null } : { failure: loaded.failure, isLasting: true });
   } catch (error) {
     // A check gets an error reply if the cluster lacks a database.
-    const lasting = ['BAD_RDB', check === undefined ? 'OUT_OF_MEMORY' : 'REPLY'];
+    const lasting = ['BAD_RDB', ...(check === undefined ? [] : ['REPLY'])];
     const isLasting = error instanceof CacheError && lasting.includes(error.code);
     const isOfFile = error instanceof CacheError && error.code === 'BAD_RDB';
     const subject = isOfFile ? `${current} of backup ${backup.id} cannot be loaded: ` : '';
@@ -164,17 +157,30 @@ export async function runLoadJob(job: LoadJob | UndoJob, tell: (message: LoadMes
   }
 }
 
-async function goBack(target: RestoreContext, { cluster, isPreview, scratch, undo }: UndoJob): Promise<Loaded> {
-  const context = { ...target, loginAt: loginsOf(cluster) };
+async function goBack(
+  target: RestoreContext,
+  { cluster, isPreview, scratch, undo }: UndoJob,
+  confirm: (preview: Loaded) => Promise<unknown>,
+): Promise<Outcome> {
+  const nodes = { ...target, loginAt: loginsOf(cluster) };
   // An admin that was killed in this step has left its files.
   await rm(scratch, { recursive: true, force: true });
   await mkdir(scratch, { recursive: true, mode: 0o700 });
-  const sources = sourcesAt(context, await readHistories(context), undo.atMs / SECOND_MS, scratch);
-  const prepared = await prepareUndo(target, sources, { ...undo, folder: scratch, freeBytes: freemem() });
-  const { lines, shortage } = prepared;
-  if (shortage !== null)
+  const options = { ...undo, ...scratchIn(scratch), second: undo.atMs / SECOND_MS };
+  const prepared = await preparePast(target, nodes, await readHistories(nodes), options);
+  const { gaps, lines, room } = prepared;
+  const { shortage } = room;
+  if (shortage !== null && !undo.isForced)
     throw new Problem('refused', `${shortage.text}. No key was restored; raise maxmemory to ${shortage.needed} first`);
-  return { shortage, ...(isPreview ? { keys: 0, lines } : await prepared.run()) };
+  if (isPreview) await confirm({ ...NOTHING_LOADED, shortage, lines });
+  const record = await RestoreRecord.begin(nodes);
+  const { evicted, keptText, ...loaded } = await prepared.run({ record: record?.add }).finally(() => record?.write());
+  const back = record && `slotcache backups restore --at ${secondText(record.second)} --of-restore`;
+  const way = back && `to undo this restore: ${back} --cluster ${shellWord(cluster.spec.name)}`;
+  target.report([`restored ${loaded.keys} keys`, loaded.kept > 0 && keptText, way].filter(Boolean).join('; '));
+  const failure = [loaded.failure, ...gaps].filter(Boolean).join('; ');
+  if (failure !== '') return { failure: `only a part is restored: ${failure}`, isLasting: true };
+  return { ...loaded, shortage, evicted: room.expectsEvictions ? 0 : evicted };
 }
 
 /** Finds the login at a data node by its address. */

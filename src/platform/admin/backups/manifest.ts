@@ -6,6 +6,7 @@
  */
 import * as v from 'valibot';
 import type { Pieces } from '../../../base';
+import { storedValueOf } from '../../../parts/settings';
 import { serverSettings } from '../../../nodes/server';
 import { badInput, MANIFEST_FORMAT, readManifest, type Layout } from '../../../operations';
 import { CLUSTER_CLIENTS_RULE } from '../../../slots';
@@ -67,7 +68,14 @@ function ofBackup({
 }: v.InferOutput<typeof MANIFEST>): Omit<Manifest, keyof Layout> {
   const known = serverSettings();
   const allowed = Object.entries(commonSettings).filter(([name]) => known.scopeOf(name) === 'cluster');
-  return { ...rest, spec: specOf(DEFAULT_SPEC, spec), commonSettings: Object.fromEntries(allowed) };
+  const stored = Object.entries(spec.settings ?? {}).map(
+    ([name, text]) => [name, storedValueOf(name, String(text))] as const,
+  );
+  return {
+    ...rest,
+    spec: specOf(DEFAULT_SPEC, { ...spec, settings: Object.fromEntries(stored) }),
+    commonSettings: Object.fromEntries(allowed),
+  };
 }
 
 function ofDump(dump: Required<Layout>): Manifest {

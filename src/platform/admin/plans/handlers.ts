@@ -72,10 +72,8 @@ export function planHandlers(platform: Platform, planner: Planner) {
     'POST /plans/backup': (call) => shown(planner.backUp(call.cluster(call.input.name))),
     'POST /plans/restore': ({ input: { from, name, ...options }, ...call }) =>
       shown(planner.restore(call.cluster(name), backupOf(store, call, from), options)),
-    'POST /plans/undo': ({ input: { at, flush, force, match = null, name, onlyMissing }, ...call }) =>
-      shown(
-        planner.undo(call.cluster(name), { atMs: at, pattern: match, onlyMissing, flushes: flush, isForced: force }),
-      ),
+    'POST /plans/undo': ({ input: { at, flush, force, match = null, name, ...choice }, ...call }) =>
+      shown(planner.undo(call.cluster(name), { ...choice, atMs: at, pattern: match, flushes: flush, isForced: force })),
     'POST /plans/delete': (call) => shown(planner.delete(call.cluster(call.input.name), call.input.backup)),
   } satisfies Partial<Handlers>;
 }

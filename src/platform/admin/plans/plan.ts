@@ -15,9 +15,14 @@ export interface Undo {
   readonly atMs: number;
   /** A pattern as for SCAN; null for all keys. */
   readonly pattern: string | null;
+  readonly databases?: readonly number[] | undefined;
+  readonly pass?: 'earlier' | 'later' | undefined;
+  readonly ofRestore?: boolean;
   readonly onlyMissing?: boolean;
   readonly flushes: boolean;
   readonly isForced: boolean;
+  /** Names the process that has made the preview, and has its changes. */
+  readonly preview?: string;
 }
 
 export interface ModeChange {

@@ -215,15 +215,27 @@ export class Planner {
   }
 
   async undo(cluster: ClusterRecord, undo: Undo): Promise<Plan> {
-    if (undo.onlyMissing && undo.flushes) throw new Problem('invalid', '--only-missing does not go with --flush');
+    if (undo.onlyMissing && (undo.flushes || undo.ofRestore))
+      throw new Problem('invalid', '--only-missing does not go with --flush or --of-restore');
     const { world } = this.platform;
     refuseDualWrite(await new Control(world.timers, cluster).view());
-    const preview = await this.briefly(PREVIEW_MS_MAX, (scratch, signal) =>
-      loadInProcess(world, { cluster, scratch, undo, isPreview: true }, signal, () => undefined),
+    const id = newSecret();
+    const preview = await this.briefly(PREVIEW_MS_MAX, (_, signal) =>
+      loadInProcess(
+        world,
+        { cluster, scratch: scratchOf(this.platform, id), undo, isPreview: true },
+        signal,
+        () => undefined,
+      ),
     );
     const which = undo.onlyMissing ? 'missing keys' : 'keys';
     const keys = undo.pattern === null ? `all ${which}` : `the ${which} that match ${printable(undo.pattern)}`;
-    const steps: Step[] = [{ does: 'go-back', ...undo, text: `bring ${keys} back to ${timeText(undo.atMs)}` }];
+    const scope = [
+      undo.databases && ` in database ${undo.databases.join(', ')}`,
+      undo.ofRestore && ' that a restore has changed',
+    ];
+    const text = `bring ${keys}${scope.filter(Boolean).join('')} back to ${timeText(undo.atMs)}`;
+    const steps: Step[] = [{ does: 'go-back', ...undo, ...(preview && { preview: id }), text }];
     const warnings = preview?.lines ?? ['there is no preview, because the history could not be read in time'];
     return this.complete('undo', cluster, unchanged(cluster), steps, warnings);
   }

@@ -73,8 +73,8 @@ export function readableValue({ takes = '' }: { takes?: string }, value: string)
 
 function requireValid(settings: ClusterSettings, name: keyof typeof CLUSTER_SETTINGS, text: string): void {
   if (name === 'backup-every' || name === 'backup-keep') {
-    const { message, pattern } = periodRule(name === 'backup-every' ? 'never' : 'forever');
-    if (text !== '0' && !pattern.test(text)) throw new Problem('invalid', `${name} ${message}`);
+    const fault = periodRule(name === 'backup-every' ? 'never' : 'forever').faultOf(text);
+    if (text !== '0' && fault !== null) throw new Problem('invalid', `${name} ${fault}`);
   } else {
     withSetting(settings, name, /^\d+$/.test(text) ? Number(text) : NaN);
   }

@@ -1,7 +1,7 @@
 /**
  * `slotcache backups create`: where its keys come from, and where the dump goes.
  */
-import { createReadStream, fstatSync, rmSync } from 'node:fs';
+import { createReadStream, fstatSync } from 'node:fs';
 import { basename, dirname, resolve } from 'node:path';
 import { replaceFileLater, type Pieces } from '../../../base';
 import {
@@ -13,6 +13,7 @@ import {
   findSurvivors,
   KEPT_COUNT_MIN,
   lastDropOf,
+  pastAt,
   rebuild,
   secondText,
   seriesShelf,
@@ -26,7 +27,7 @@ import { makeRestoreFolder } from '../temporary-folder';
 import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../verb';
 import { sparingLarger } from './spare';
 import { askForPassword, dumpsOf, loginOf, membersOf } from './steps';
-import { pastOf, rebuildOptions } from './undo';
+import { momentOf, undoOptionsOf } from './undo';
 
 const STANDARD_OUTPUT = 1;
 
@@ -82,14 +83,16 @@ async function openPast(context: VerbContext, members: HistoryContext, options: 
   const view = (await members.control?.view()) ?? null;
   async function* snapshots(): AsyncIterable<{ member: string; pieces: Pieces }> {
     using folder = makeRestoreFolder();
-    const { second, sources } = await pastOf(members, String(options.at), folder.path);
-    context.say(`reading the keys of ${secondText(second)}`);
-    const how = { ...rebuildOptions(options, folder.path), compresses: true };
+    const { members: listed, ...moment } = await momentOf(members, options);
+    const how = { ...undoOptionsOf(options, folder.path), compresses: true };
+    const { gaps, sources } = await pastAt(members, listed, moment, how);
+    if (gaps.length > 0)
+      throw new Failure(EXIT.refused, `the history does not cover ${secondText(moment.second)} in all groups`);
+    context.say(`reading the keys of ${secondText(moment.second)}`);
     for await (const source of sources) {
-      for await (const { keyspace, path } of rebuild(members, source, how)) {
+      for await (const { keyspace, save } of rebuild(members, source, how)) {
         for (const { size } of keyspace.usedDatabases()) keys += size;
-        yield { member: source.name, pieces: createReadStream(path) };
-        rmSync(path);
+        yield { member: source.name, pieces: createReadStream(save()) };
       }
     }
   }

@@ -10,18 +10,21 @@ import {
   destinationOf,
   Dumps,
   evictedKeysOf,
-  secondText,
   type HistoryContext,
-  findShortage,
   hasKeys,
-  loadAll,
+  loadRdb,
   logIn,
+  NOTHING_LOADED,
+  partsOfFiles,
   prepareUndo,
   Problem,
   readManifest,
   recognize,
   restore,
+  roomFor,
   setupIn,
+  slotFinderOf,
+  sumOfLoads,
   STANDALONE_LAYOUT,
   unpack,
   type Layout,
@@ -38,10 +41,12 @@ import { countText } from '../move-texts';
 import { textOf } from '../present';
 import { makeRestoreFolder } from '../temporary-folder';
 import { operationOf, valuesOf, type VerbContext, type VerbOptions } from '../verb';
+import { choiceOf, isPreviewed } from './choice';
 import { hasLostWrites, isUnacknowledged, replayLostWrites } from './lost-writes';
+import { refuseShortage, showEvictions, showOutcome } from './outcome';
 import { isFolder, snapshotOfFolder } from './set-aside';
 import { restoreLayout, restoreSettings, restoreUsers } from './setup';
-import { awaitUndoPoint, keepsHistory, pastOf, rebuildOptions } from './undo';
+import { restorePast, restoreSome, undoOptionsOf } from './undo';
 
 interface Input {
   readonly name: string;
@@ -62,7 +67,8 @@ export async function restoreFiles(
   paths: readonly string[],
   options: VerbOptions,
 ): Promise<void> {
-  if ((options.at ?? options.match ?? options.onlyMissing) !== undefined) return restoreChosen(context, paths, options);
+  choiceOf(options);
+  if (isPreviewed(options)) return restoreChosen(context, paths, options);
   const inputs = await inputsOf(context, paths, options);
   const target = await targetOf(context, options);
   const { world } = target;
@@ -91,17 +97,49 @@ export async function restoreFiles(
   // An application may have begun to write while the backup was unpacked.
   if (withSettings) await restoreLayout(context.control, layout, await hasKeys(target));
   const refused = withSettings ? await restoreSettings(context.control, setup!) : [];
-  if (options.force !== true) refuseShortage(target, await findShortage(target, files, flushes), !paths.some(isFolder));
-  const load = (): Promise<number> => loadAll(target, files);
-  const restored = await restore(target, { layout, load, flushes, isForced: options.force === true });
+  const replaces = !flushes && (await hasKeys(target));
+  const { room, run } = await (replaces ? planOver : planFromEmpty)(target, { files, layout }, folder.path, options);
+  if (options.force !== true) refuseShortage(target, room.shortage, !paths.some(isFolder));
+  const restored = await run();
+  if (restored.kept > 0)
+    context.say(`${countText(restored.kept)} keys stay, because clients have written them meanwhile`);
   if (withSettings) await restoreUsers(context, setup!);
   else if (options.backup !== undefined) context.say('users and settings stay as they are; see --with-settings');
   const more = withSettings ? ', with users and settings' : '';
-  showOutcome(context, restored, `restored ${countText(restored.keys)} keys${more}`, options);
+  showOutcome(context, { ...restored }, room, more, options);
   if (refused.length > 0) throw new Failure(EXIT.refused, ['these settings were left out:', ...refused].join('\n  '));
 }
 
-/** With `--at`, `--match` or `--only-missing`, a restore shows first what it would do. */
+type Whole = Pick<Unpacked, 'files' | 'layout'>;
+
+/** The keys that are as in the backup count as restored. */
+async function planOver(target: RestoreContext, { files, layout }: Whole, folder: string, options: VerbOptions) {
+  const how = { ...undoOptionsOf(options, folder), replacesAll: true };
+  const prepared = await prepareUndo(target, partsOfFiles(target, files, how), how);
+  const run = async () => {
+    const { keptText: _names, ...restored } = await prepared.run({ layout });
+    return { ...restored, keys: restored.keys + prepared.counts.same };
+  };
+  return { room: prepared.room, run };
+}
+
+/** In an empty cluster, the backup itself is the plan. The last file comes first, and so wins. */
+async function planFromEmpty(target: RestoreContext, { files, layout }: Whole, _folder: string, options: VerbOptions) {
+  const { connect, report, signal, world } = target;
+  const { flushes, isForced } = choiceOf(options);
+  const room = await roomFor(target, files, flushes);
+  const load = async () => {
+    const how = { isEmpty: true, overdraftBytes: room.overdraftBytes, slotOf: await slotFinderOf(target) };
+    let loaded = NOTHING_LOADED;
+    for (const [i, file] of files.toReversed().entries()) {
+      const progress = (share: number): void => report(`${Math.floor((100 * (i + share)) / files.length)} %`);
+      loaded = sumOfLoads(loaded, await loadRdb(world, file, connect, signal, progress, how));
+    }
+    return loaded;
+  };
+  return { room, run: () => restore(target, { layout, load, flushes, isForced }) };
+}
+
 async function restoreChosen(context: VerbContext, paths: readonly string[], options: VerbOptions): Promise<void> {
   const { at, backup } = valuesOf(options);
   if (
@@ -111,73 +149,21 @@ async function restoreChosen(context: VerbContext, paths: readonly string[], opt
   )
     throw new Failure(
       EXIT.usage,
-      '--at takes no backup, and neither it, --match nor --only-missing goes with --with-settings or lost writes',
+      '--at takes no backup, and neither it, --match, --database nor --only-missing goes with --with-settings or lost writes',
     );
-  const onlyMissing = options.onlyMissing === true;
-  if (onlyMissing && (options.flush === true || options.replace === true))
-    throw new Failure(EXIT.usage, '--only-missing goes with neither --flush nor --replace');
+  if (options.onlyMissing === true && [options.flush, options.replace, options.ofRestore].includes(true))
+    throw new Failure(EXIT.usage, '--only-missing goes with neither --flush nor --replace, nor with --of-restore');
   const inputs = at === undefined ? await inputsOf(context, paths, options) : [];
   const target = await targetOf(context, options);
   await hasKeys(target).catch(askForPassword(options, 'the proxy', '--proxy-password-file'));
   using folder = makeRestoreFolder();
+  const places = { target, folder: folder.path, nodes: () => membersOf(context, options) };
+  if (at !== undefined)
+    return await restorePast(context, places, options).catch(
+      askForPassword(options, 'the data nodes', '--server-password-file'),
+    );
   const unpacked = await unpackInto(target.world, folder.path, inputs, options.skipUnknownKeys === true);
-  const past =
-    at === undefined
-      ? null
-      : await pastOf(await membersOf(context, options), at, folder.path).catch(
-          askForPassword(options, 'the data nodes', '--server-password-file'),
-        );
-  const origin = past === null ? inputs.map(({ name }) => name).join(' ') : secondText(past.second);
-  const sources =
-    past?.sources ??
-    unpacked.files.map(({ path, skipsUnknownKeys }) => ({
-      name: origin,
-      base: path,
-      logs: [],
-      owns: null,
-      skipsUnknownKeys,
-    }));
-  const prepared = await prepareUndo(target, sources, {
-    ...rebuildOptions(options, folder.path),
-    flushes: options.flush === true,
-    onlyMissing,
-    isForced: options.force === true,
-  });
-  context.say([`back to ${origin}:`, ...prepared.lines].join('\n  '));
-  refuseShortage(target, prepared.shortage, false);
-  await context.confirm(options, {
-    question: 'Restore them?',
-    yesDoes: 'restores them',
-    declined: 'nothing was restored',
-  });
-  const undo =
-    past === null && !(await keepsHistory(target)) ? null : await awaitUndoPoint(target, past?.aheadMs ?? 0, options);
-  if (undo !== null) context.say(`to undo this restore: ${undo}`);
-  const restored = await prepared.run(past === null ? unpacked.layout : undefined);
-  const outcome = { ...restored, ...prepared.counts, undo };
-  showOutcome(context, outcome, `restored ${countText(restored.keys)} keys`, options);
-}
-
-/** @param mayFlush whether the input is a whole backup, so that `--flush` is a remedy */
-function refuseShortage({ control }: RestoreContext, shortage: Shortage | null, mayFlush: boolean): void {
-  if (shortage === null) return;
-  const { evicts, fitsAlone, fitsCompressed, needed, text } = shortage;
-  const set = control === null ? 'CONFIG SET' : 'slotcache settings set';
-  const remedies = [
-    `run '${set} maxmemory ${needed}' first, with machines that have the memory for it`,
-    ...(fitsCompressed ? [`run '${set} value-compression yes' first`] : []),
-    ...(fitsAlone && mayFlush ? ['delete all present keys with --flush'] : []),
-    ...(evicts ? ['accept evictions with --force'] : []),
-  ];
-  throw new Failure(EXIT.refused, [`${text}; no key was restored`, ...remedies].join('\n  try: '));
-}
-
-/** An estimate may be wrong, and clients may write meanwhile. So evictions are possible although the data seemed to fit. */
-function showOutcome(context: VerbContext, outcome: { evicted: number }, text: string, options: VerbOptions): void {
-  if (outcome.evicted === 0) return context.show(outcome, text);
-  const loss = `${text}, but ${countText(outcome.evicted)} keys were evicted`;
-  if (options.force === true) return context.show(outcome, loss);
-  throw new Failure(EXIT.degraded, `${loss}. The others stay. To keep all, add memory, and repeat it with --replace`);
+  await restoreSome(context, places, { ...unpacked, name: inputs.map(({ name }) => name).join(' ') }, options);
 }
 
 /** `--flush` asks for the state of a backup. These inputs are more likely a mistake than such a state. */
@@ -213,7 +199,7 @@ async function replay(
   const { commands, errors, leftOut } = await replayLostWrites(target, paths[0], isFilled, requireRoom);
   const evicted = Math.max(0, (await evictedKeysOf(target)) - evictedBefore);
   const outcome = { commands, failed: errors.length, leftOut, evicted };
-  showOutcome(context, outcome, `ran ${countText(commands)} commands`, options);
+  showEvictions(context, outcome, `ran ${countText(commands)} commands`, options.force === true);
   if (errors.length > 0) throw new Failure(EXIT.refused, `${errors.length} of them have failed, first ${errors[0]}`);
   if (leftOut > 0)
     throw new Failure(
@@ -311,7 +297,7 @@ export async function targetOf(context: VerbContext, options: VerbOptions): Prom
   return { ...operation, connect, ...(standalone !== undefined && { control: null }) };
 }
 
-/** An RDB file is copied too, because its server may replace it while a restore starts over. */
+/** An RDB file is copied too, because its server may replace it while a restore runs. */
 async function unpackInto(
   world: World,
   directory: string,

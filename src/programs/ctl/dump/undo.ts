@@ -1,81 +1,96 @@
 /**
- * `--at` and `--match` of `slotcache backups`: the keys of a past second.
+ * A restore that shows first what it would do: of a past second, or of some keys of a backup.
  */
-import { freemem } from 'node:os';
-import { periodMs, SECOND_MS, sleep } from '../../../base';
 import {
-  completeInfo,
+  partsOfFiles,
+  preparePast,
+  prepareUndo,
   readHistories,
+  RestoreRecord,
+  scratchIn,
   secondText,
-  sourcesAt,
   type HistoryContext,
-  type RebuildOptions,
+  type Layout,
+  type PreparedUndo,
+  type RdbFile,
   type RestoreContext,
-  type Source,
+  type UndoOptions,
 } from '../../../operations';
 import { shellWord } from '../../../parts/documents';
-import { infoField } from '../../../parts/metrics';
 import { EXIT, Failure } from '../failure';
-import { valuesOf, type VerbOptions } from '../verb';
+import { valuesOf, type VerbContext, type VerbOptions } from '../verb';
+import { choiceOf } from './choice';
+import { localTimeText, secondOf } from './moment';
+import { refuseShortage, showOutcome } from './outcome';
 
-export interface Past {
-  readonly second: number;
-  /** How far the clock of the cluster is ahead of this machine's. */
-  readonly aheadMs: number;
-  readonly sources: AsyncIterable<Source>;
+export interface Backup {
+  readonly name: string;
+  readonly files: readonly RdbFile[];
+  readonly layout: Layout;
 }
 
-const DATE = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?) ?(Z|UTC|[+-]\d\d:?\d\d)?)?$/i;
-const TIME_OF_DAY = /^\d\d:\d\d(:\d\d)?$/;
-/** The clocks of the members may differ by so much before the cluster corrects them. */
-const CLOCKS_DIFFER_MS = 300;
-
-/** Returns the second that `--at` names. A time without a zone is that of this machine. For a fraction, see `cutAt`. */
-export function secondOf(given: string, nowMs: number): number {
-  const text = given.replace(/ ago$/, '');
-  const agoMs = /^\d+s$/.test(text) ? parseInt(text, 10) * SECOND_MS : periodMs(text);
-  if (agoMs !== null) return Math.max(0, Math.floor((nowMs - agoMs) / SECOND_MS));
-  const dayOf = (ms: number): string => new Date(ms).toLocaleDateString('sv');
-  const [, day, time = '00:00', zone = ''] = DATE.exec(TIME_OF_DAY.test(text) ? `${dayOf(nowMs)} ${text}` : text) ?? [];
-  const atMs = Date.parse(`${day}T${time}${zone.toUpperCase().replace('UTC', 'Z')}`);
-  // JavaScript takes the 30th of February for a day in March.
-  if (atMs >= 0 && new Date(day).toISOString().startsWith(day)) return atMs / SECOND_MS;
-  throw new Failure(EXIT.usage, '--at needs a time such as 14:20, 2027-01-31T14:20:05Z, or 10m for ten minutes ago');
+export interface Places {
+  readonly target: RestoreContext;
+  readonly nodes: () => Promise<HistoryContext>;
+  readonly folder: string;
 }
 
-/** Refuses a wrong time at once. The sources are fetched when they are asked for. */
-export async function pastOf(context: HistoryContext, at: string, folder: string): Promise<Past> {
-  const { clock } = context.world;
-  secondOf(at, clock.wallMs());
-  const members = await readHistories(context);
-  const nowMs = Math.max(...members.map((member) => member.nowMs));
-  const second = secondOf(at, nowMs);
-  return { second, aheadMs: nowMs - clock.wallMs(), sources: sourcesAt(context, members, second, folder) };
+/** Refuses a wrong time at once. A period is counted back from the time of the cluster. */
+export async function momentOf(nodes: HistoryContext, options: VerbOptions) {
+  const at = String(options.at);
+  secondOf(at, nodes.world.clock.wallMs());
+  const members = await readHistories(nodes);
+  const { databases, pass } = choiceOf(options);
+  return { members, databases, pass, second: secondOf(at, Math.max(...members.map(({ nowMs }) => nowMs))) };
 }
 
-export function rebuildOptions(options: VerbOptions, folder: string): RebuildOptions {
-  // Unlike the first, the second knows the limit of a container.
-  const freeBytes = Math.min(freemem(), process.availableMemory());
-  return { pattern: valuesOf(options).match ?? null, folder, freeBytes };
+export function undoOptionsOf(options: VerbOptions, folder: string): UndoOptions {
+  return { ...choiceOf(options), ...scratchIn(folder) };
 }
 
-export async function keepsHistory(target: RestoreContext): Promise<boolean> {
-  const masters = (await target.control?.read('DUALWRITE FACTS'))?.masters ?? [{ info: await completeInfo(target) }];
-  return masters.every(({ info }) => Number(infoField(info, 'slotcache_history_since')) > 0);
+export async function restorePast(context: VerbContext, places: Places, options: VerbOptions): Promise<void> {
+  const nodes = await places.nodes();
+  const { members, ...moment } = await momentOf(nodes, options);
+  const prepared = await preparePast(places.target, nodes, members, {
+    ...undoOptionsOf(options, places.folder),
+    ...moment,
+  });
+  const local = localTimeText(moment.second);
+  const origin = secondText(moment.second) + (local && ` (${local})`);
+  await confirmAndRun(context, places, { origin, prepared }, options);
+  if (prepared.gaps.length > 0)
+    throw new Failure(EXIT.degraded, `only a part is restored: ${prepared.gaps.join('; ')}`);
 }
 
-/** Waits for the next second, so that the restore has that second to itself. Returns the command that undoes the restore. */
-export async function awaitUndoPoint(
-  { world }: RestoreContext,
-  aheadMs: number,
+export async function restoreSome(context: VerbContext, places: Places, backup: Backup, options: VerbOptions) {
+  const { folder, target } = places;
+  const how = undoOptionsOf(options, folder);
+  const prepared = await prepareUndo(target, partsOfFiles(target, backup.files, how), how);
+  await confirmAndRun(context, places, { origin: backup.name, prepared, layout: backup.layout }, options);
+}
+
+async function confirmAndRun(
+  context: VerbContext,
+  { nodes, target }: Places,
+  { layout, origin, prepared }: { origin: string; prepared: PreparedUndo; layout?: Layout },
   options: VerbOptions,
-): Promise<string> {
-  const nowMs = world.clock.wallMs() + aheadMs;
-  const second = Math.floor(nowMs / SECOND_MS) + 1;
-  await sleep(world.timers, second * SECOND_MS - nowMs + CLOCKS_DIFFER_MS);
-  const { match, standalone } = valuesOf(options);
-  const flags = Object.entries({ match, standalone }).flatMap(([name, value]) =>
-    value === undefined ? [] : ` --${name} ${shellWord(value)}`,
-  );
-  return `slotcache backups restore --at ${secondText(second)}${flags.join('')} --flush`;
+): Promise<void> {
+  context.say([`back to ${origin}:`, ...prepared.lines].join('\n  '));
+  if (options.force !== true) refuseShortage(target, prepared.room.shortage, false);
+  await context.confirm(options, {
+    question: 'Restore them?',
+    yesDoes: 'restores them',
+    declined: 'nothing was restored',
+  });
+  // A backup needs no login at the data nodes, and they may keep no history.
+  const record = await nodes()
+    .then((each) => RestoreRecord.begin(each))
+    .catch(() => null);
+  const { standalone } = valuesOf(options);
+  const server = standalone === undefined ? '' : ` --standalone ${shellWord(standalone)}`;
+  const undo = record && `slotcache backups restore --at ${secondText(record.second)} --of-restore${server}`;
+  if (undo !== null) context.say(`to undo this restore: ${undo}`);
+  const { keptText, ...restored } = await prepared.run({ layout, record: record?.add }).finally(() => record?.write());
+  if (restored.kept > 0) context.say(keptText);
+  showOutcome(context, { ...restored, ...prepared.counts, undo }, prepared.room, '', options);
 }

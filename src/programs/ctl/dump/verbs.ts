@@ -9,13 +9,19 @@ import { timeText } from '../../../parts/documents';
 import { api } from '../../../platform/api';
 import { EXIT, Failure } from '../failure';
 import { planAndRun } from '../platform/tasks';
-import { valuesOf, type Heading, type ManagedCluster, type Verb, type VerbContext, type VerbOptions } from '../verb';
+import { type Heading, type ManagedCluster, type Verb, type VerbContext, type VerbOptions } from '../verb';
+import { choiceOf } from './choice';
 
 const STANDALONE = ['--standalone <address>', 'in place of a cluster: one cache-server, with --password-file'] as const;
 
 const SERVER_PASSWORD = [
   '--server-password-file <file>',
   'password of the data nodes, if it differs (env: CACHECTL_SERVER_PASSWORD_FILE)',
+] as const;
+
+const PASSES = [
+  ['--earlier', 'with --at: if a clock was set back and that time came twice, the first'],
+  ['--later', 'the same, for the last'],
 ] as const;
 
 const OF_PLATFORM = "the backups of the platform are under 'slotcache clusters backups'";
@@ -42,6 +48,7 @@ export const DUMP_VERBS: readonly (Heading | Verb)[] = [
     options: [
       ['--at <time>', 'the keys as they were at that time, as for `backups restore`'],
       ['--match <pattern>', 'with --at: only these keys'],
+      ...PASSES,
       SERVER_PASSWORD,
       [
         '--survivor <address>',
@@ -64,18 +71,24 @@ export const DUMP_VERBS: readonly (Heading | Verb)[] = [
     options: [
       ['--at <time>', 'in place of a backup: the keys as they were at 14:20, at 2027-01-31T14:20:05Z, or 10m ago'],
       ['--match <pattern>', "only the keys that match, as in 'cart:*'; all others stay"],
+      ['--database <numbers>', 'only the keys of these databases, as in 2 or 0,1'],
+      ['--of-restore', 'with --at: only the keys that the restore of that time has changed'],
+      ...PASSES,
       ['--only-missing', 'only the keys that do not exist now; no key is overwritten'],
-      ['--yes', 'with --at, --match or --only-missing: do not ask'],
+      ['--yes', 'with --at, --match, --database or --only-missing: do not ask'],
       ['--backup <name>', "in place of a file: a scheduled backup of slotcache node, or 'latest'"],
       ['--with-settings', 'also restore users, settings, slot rules and database modes'],
       ['--proxy <address>', 'the proxy that gets the keys (default: a registered one)'],
       ['--proxy-password-file <file>', 'its password, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
       ['--replace', 'even if the cluster has keys; those with the same names are replaced'],
-      ['--flush', 'delete all keys first; with --at or --match, only the matching keys that were created later'],
+      [
+        '--flush',
+        'delete all keys first; with --at, --match or --database, only the chosen keys that were created later',
+      ],
       ['--skip-unknown-keys', 'leave out the keys of types that slotcache lacks'],
       [
         '--force',
-        'even if keys of one group may be divided, the data may not fit, --flush leaves little, or lost writes were not acknowledged',
+        'even if keys of one group may be divided, the data may not fit, a value is too large to be compared, --flush leaves little, or lost writes were not acknowledged',
       ],
       ['--abandon', 'load nothing: keep the keys that an interrupted restore has left, so that backups go on'],
       SERVER_PASSWORD,
@@ -121,11 +134,10 @@ async function restore(context: VerbContext, options: VerbOptions): Promise<void
 }
 
 async function undoManaged({ admin, name }: ManagedCluster, options: VerbOptions): Promise<void> {
-  const { at, match } = valuesOf(options);
-  const onlyMissing = options.onlyMissing === true;
-  const second = (await import('./undo')).secondOf(at!, realClock.wallMs());
-  const wanted = { name, at: timeText(Math.round(second * SECOND_MS)), match, onlyMissing };
-  const request = api('POST /plans/undo', { ...wanted, flush: options.flush === true, force: options.force === true });
+  const { flushes: flush, isForced: force, pattern, ...choice } = choiceOf(options);
+  const second = (await import('./moment')).secondOf(String(options.at), realClock.wallMs());
+  const at = timeText(Math.round(second * SECOND_MS));
+  const request = api('POST /plans/undo', { ...choice, name, at, match: pattern ?? undefined, flush, force });
   return planAndRun(admin, request, options);
 }
 

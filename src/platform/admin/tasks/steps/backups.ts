@@ -18,6 +18,7 @@ import {
 } from '../../../../operations';
 import { expire } from '../../backups/expiry';
 import { connectorOf, loadInProcess, loginsOf, requireRoom, scratchOf, type LoadJob } from '../../backups/loader';
+import { LoaderProcess } from '../../backups/loader-process';
 import { BACKUPS, type Backup } from '../../backups/records';
 import { backupsOf } from '../../backups/schedule';
 import {
@@ -56,14 +57,23 @@ export const BACKUP_STEPS: StepHandlers<
   'restore-data': {
     reversibility: 'final',
     async run({ backup, flushes, isForced = false }, context) {
-      requireNoEviction(await restoreData(context, jobOf(context, backup), flushes), isForced);
+      requireNoEviction(await restoreData(context, { ...jobOf(context, backup), isEmpty: flushes }, flushes), isForced);
     },
   },
   'go-back': {
     reversibility: 'final',
     async run(undo, { cluster, plan, platform, report, signal }) {
       const job = { cluster, scratch: scratchOf(platform, plan.id), undo, isPreview: false };
-      requireNoEviction((await loadInProcess(platform.world, job, signal, report)).evicted!, undo.isForced);
+      const loader =
+        undo.preview === undefined
+          ? new LoaderProcess(platform.world, job)
+          : LoaderProcess.resume(scratchOf(platform, undo.preview));
+      if (loader === null)
+        throw new Problem(
+          'refused',
+          'the changes of this preview are gone. Abandon this task, and plan the undo again: it then shows what is left',
+        );
+      requireNoEviction((await loader.result(signal, report)).evicted!, undo.isForced);
     },
   },
   // The backup of a full cache may lose a few keys in an equal one. That is no success, but no reason to delete the cluster unasked.
@@ -141,7 +151,7 @@ async function saveBackup(context: StepContext, isScheduled: boolean): Promise<v
 /** Returns how many keys were evicted. The plan has checked the layout, and may have chosen other modes for the databases. */
 async function restoreData({ operation }: StepContext, job: LoadJob, flushes: boolean): Promise<number> {
   const { report, signal, world } = operation;
-  const load = async () => (await loadInProcess(world, job, signal, report)).keys;
+  const load = () => loadInProcess(world, job, signal, report);
   const { evicted } = await restore(
     { ...operation, connect: connectorOf(world, job.cluster) },
     { layout: job.backup, isForced: true, flushes, load },
@@ -160,7 +170,7 @@ async function restoreAll(context: StepContext, job: LoadJob): Promise<void> {
     const other = shortage.fitsCompressed ? ', or with --setting value-compression=yes' : '';
     throw new Problem('refused', `${shortage.text}. Repeat it with --maxmemory ${shortage.needed}${other}`);
   }
-  await restoreData(context, job, false);
+  await restoreData(context, { ...job, isEmpty: true }, false);
   await context.untilReady(nodesOf(cluster, 'server'));
   for (const [name, value] of Object.entries(commonSettings)) {
     // The new spec decides the size, and each setting in which it differs from that of the backup.
