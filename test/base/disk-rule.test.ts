@@ -28,9 +28,9 @@ test('history counts as room for data', () => {
   expect(divideDisk(withHistory).plainBytesMax).toBe(divideDisk(FACTS).plainBytesMax);
 });
 
-test('a spared set goes only after all others, and only if writes need its room', () => {
+test('a spared set goes only after all others, and only if writes need its room', async () => {
   const set = fc.record({ bytes: fc.integer({ min: 1, max: 100 * MIB }), isSpared: fc.boolean() });
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.array(set, { maxLength: 6 }),
       fc.nat(400 * MIB),

@@ -72,7 +72,7 @@ export async function undoStage(settings: Settings = {}, diskBytes = 2 ** 34) {
       run(`slotcache backups restore ${words} --standalone 127.0.0.1:${port}`, meanwhile),
 
     /** Returns a second that begins after all writes so far, and before all later ones. */
-    async nextSecond(): Promise<number> {
+    nextSecond: async (): Promise<number> => {
       await sleep(1020 - (clock.wallMs() % 1000));
       return Math.floor(clock.wallMs() / 1000);
     },
@@ -84,7 +84,7 @@ export async function undoStage(settings: Settings = {}, diskBytes = 2 ** 34) {
         return at >= 0 && stored.log.splice(at, 1)[0].split('run: ')[1];
       }),
 
-    async rewrite(): Promise<void> {
+    rewrite: async (): Promise<void> => {
       const { rewrites } = stored.node.persistence;
       await client.pipeline([['BGREWRITEAOF']]);
       await insist('the rewrite ends', async () => !rewrites.isBusy && !rewrites.isScheduled);
