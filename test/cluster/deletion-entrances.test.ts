@@ -24,7 +24,7 @@ test('a cluster client that flushes each master makes one event', async () => {
   await Promise.all(client.nodes('master').map((master) => master.flushall()));
   await expectEvent(
     cluster,
-    /FLUSHALL deleted keys, 50 in all\..* \(user "default" at 127\.0\.0\.1:\d+, named "job"\)$/,
+    /FLUSHALL deleted keys, 50 in all\. \(user "default" at 127\.0\.0\.1:\d+, named "job"\) .* --match "\*"$/,
   );
 });
 
@@ -35,7 +35,7 @@ test('a client of the direct name is named', async () => {
   await client.multi().set('k', 'v').flushdb().exec();
   await expectEvent(
     cluster,
-    new RegExp(`FLUSHDB 0 deleted keys, 1 in all.* at 127.0.0.1:${client.stream.localPort}\\)$`),
+    new RegExp(`FLUSHDB 0 deleted keys, 1 in all.* at 127.0.0.1:${client.stream.localPort}\\) .* --database 0$`),
   );
 });
 
@@ -54,8 +54,8 @@ test('the undo of a tenant concerns only its keys', async () => {
   onTestFinished(() => client.disconnect());
   await client.mset('a', 1, 'b', 2, 'c', 3);
   await client.flushall();
-  const by = `\\(user "ada" at 127.0.0.1:${client.stream.localPort}\\)$`;
-  await expectEvent(cluster, new RegExp(`FLUSHALL deleted keys, 3 in all.* --at \\S+Z --match "ada:\\*" ${by}`));
+  const by = `\\(user "ada" at 127.0.0.1:${client.stream.localPort}\\)`;
+  await expectEvent(cluster, new RegExp(`FLUSHALL deleted keys, 3 in all. ${by} .* --at \\S+Z --match "ada:\\*"$`));
 });
 
 test('a single server logs a flush with its undo', async () => {
@@ -66,6 +66,8 @@ test('a single server logs a flush with its undo', async () => {
   onTestFinished(() => client.close());
   for (const words of [['FLUSHALL'], ['SET', 'k', 'v'], ['FLUSHALL']]) await client.command(...words);
   expect(log.mock.calls.map(([, line]) => line).filter((line) => line.includes('deleted keys'))).toEqual([
-    expect.stringMatching(`restore --at \\S+Z --standalone 127.0.0.1:${server.port} \\(user "default" at 127`),
+    expect.stringMatching(
+      `^From user "default" at 127.* --at \\S+Z --match "\\*" --standalone 127.0.0.1:${server.port}$`,
+    ),
   ]);
 });

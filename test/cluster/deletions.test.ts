@@ -132,7 +132,7 @@ test('a drop of many keys that are a small share is no event, but the log names 
     }
     expect(log.mock.calls.map(([, line]) => line).filter((line) => line.includes('UNLINK'))).toEqual([
       expect.stringMatching(
-        /drop by 1000\. .* restore --at \S+Z --only-missing \(user "default" at \S+, named "job"\)$/,
+        /^From user "default" at \S+, named "job": .*drop by 1000\. .* restore --at \S+Z --database 0 .*--only-missing$/,
       ),
     ]);
     expect(deletions.sharpDrops).toBe(0);

@@ -20,10 +20,10 @@ export class LoaderProcess {
   private readonly ended: Promise<unknown>;
   private outcome = Promise.withResolvers<Outcome>();
   private report: (progress: string) => void = () => undefined;
-  private timer: NodeJS.Timeout | undefined;
+  private cancelTimer: (() => void) | null = null;
 
   constructor(
-    world: World,
+    private readonly world: World,
     private readonly job: LoadJob | UndoJob,
   ) {
     const child = (this.child = fork(packagePath('dist', 'bin', 'admin', 'loader.js'), {
@@ -69,14 +69,14 @@ export class LoaderProcess {
     const { child, job } = this;
     if (waiting.size === WAITING.count) void waiting.values().next().value!.end();
     waiting.set(job.scratch, this);
-    this.timer = setTimeout(() => void this.end(), WAITING.ms).unref();
+    this.cancelTimer = this.world.timers.after(WAITING.ms, () => void this.end());
     child.unref();
     child.channel?.unref();
   }
 
   private stopWaiting(): void {
     waiting.delete(this.job.scratch);
-    clearTimeout(this.timer);
+    this.cancelTimer?.();
     this.child.ref();
     this.child.channel?.ref();
   }

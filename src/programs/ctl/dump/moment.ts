@@ -83,7 +83,7 @@ class Unclear extends Error {
 }
 
 /**
- * Returns the Unix second that `--at` names. For the meaning of a fraction, see `cutAt`.
+ * Returns the Unix second that `--at` names. For the meaning of a fraction, see `cutsAt`.
  * @throws Failure with the exit code for a wrong usage
  */
 export function secondOf(given: string, nowMs: number): number {
