@@ -80,7 +80,7 @@ PATH=$tools/helm/bin:$tools/kubernetes/bin:$PATH:$tools/minio/bin
 
 # redis-server and lua5.1 are the oracles. The others make faults, or machines for the guides.
 install_basics() {
-  debian redis-server redis-tools lua5.1 iproute2 strace e2fsprogs openssl procps curl python3
+  debian redis-server redis-tools lua5.1 zsh iproute2 strace e2fsprogs openssl procps curl python3
   conda helm kubernetes-helm=4.2.0
 }
 

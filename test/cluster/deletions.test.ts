@@ -40,7 +40,7 @@ test('a flush through a proxy names its client, also in a transaction or a scrip
     await asJob('SWAPDB 0 1');
     const [swap] = await next();
     expect([swap]).toEqual(byJob('KEYS SWAP 100 (SWAPDB 0 1) UNDO'));
-    expect(swap.text).toMatch(/Z --flush$/);
+    expect(swap.text).toMatch(/Z --database 0,1 --flush$/);
     await asJob('MULTI', 'FLUSHALL', 'EXEC');
     expect(await next()).toEqual(byJob('KEYS FLUSH 200 (FLUSHALL)'));
   }));
@@ -115,7 +115,7 @@ test('a sharp drop is an event, but moves, expiry, a busy queue and a small drop
     await stage.viaProxy('CLIENT SETNAME job', ...doomed.map((key) => `UNLINK ${key}`));
     const events = await next(7000);
     expect(events).toEqual(byJob('KEYS DROP 5000 UNDO'));
-    expect(events[0].text).toMatch(/Z --only-missing$/);
+    expect(events[0].text).toMatch(/Z --database 0 --only-missing$/);
     expect(startMs - Date.parse(UNDO.exec(events[0].text)![1])).toSatisfy((ms: number) => ms > -50 && ms < 1000);
   }));
 

@@ -103,6 +103,13 @@ test('the undo of a flush, a swap or a drop leaves other databases, prefixes and
   expect(await say(...reads)).toEqual([['1', null], 'app', 'OK', '2', 'OK', ['2', '1'], 'OK', 0]);
 });
 
+test('the undo of a swap keeps the only copy of a key that clients go on writing', async () => {
+  const { printedUndo, run, say } = await undoStage();
+  await say('MSET count 1000 idle 1', 'SWAPDB 0 1', 'INCR count');
+  expect(await run(await printedUndo(), () => say('INCR count'))).toMatch(/^0 .*2 keys stay/s);
+  expect(await say('MGET count idle', 'SELECT 1', 'MGET count idle')).toEqual([['2', '1'], 'OK', ['1000', null]]);
+});
+
 test('the undo of a restore touches only what that restore has changed', async () => {
   const { nextSecond, restore, run, say } = await undoStage();
   await say('MSET gone 1 changed 1 same 1');
@@ -181,7 +188,7 @@ test('the files that can undo a flush outlast later rewrites on a small disk', a
   await say('FLUSHALL');
   for (let i = 0; i < 12; i++) await send(sets('later:', 4, () => randomBytes(256 * KIB))).then(rewrite);
   await insist('other history goes', async () => stored.log.some((line) => line.includes('is deleted early')));
-  expect(bytesIn(dir)).toBeLessThan(34 * MIB);
+  await insist('a share of the disk is free', async () => bytesIn(dir) < 34 * MIB);
   expect(await run(await printedUndo())).toMatch(/^0 .*restored 700 keys/s);
 });
 

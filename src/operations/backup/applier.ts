@@ -37,6 +37,7 @@ if a[6] == '0' then redis.call('PERSIST', k) else redis.call('PEXPIREAT', k, a[6
 return 1`;
 const ALLOW_OOM = '#!lua flags=allow-oom\n';
 const RUN = `${ALLOW_OOM}redis.call(unpack(ARGV)) return 1`;
+const KEPT_NAMES_MAX = 1_000_000;
 const LARGE_TRIES = 5;
 /** A node that compresses makes room a moment after it is full. */
 const FULL = { waitMs: 100, waitsMax: 5 };
@@ -51,6 +52,8 @@ export class Applier {
   keys = 0;
   /** The keys that stay, because clients have written them since the preview. */
   readonly kept = new Tally();
+  /** The first names of those, in Latin-1 and without their databases. */
+  readonly keptNames = new Set<string>();
   readonly failed = new Tally();
   /** Why the first of those has failed; '' if none has. */
   failure = '';
@@ -78,8 +81,10 @@ export class Applier {
     for (const [i, result] of results.entries()) {
       const { key } = changes[i];
       if (result === 'done') done.push(key);
-      else if (result === 'differs') this.kept.add(database, key);
-      else {
+      else if (result === 'differs') {
+        this.kept.add(database, key);
+        if (this.keptNames.size < KEPT_NAMES_MAX) this.keptNames.add(key.toString('latin1'));
+      } else {
         this.failed.add(database, key);
         this.failure ||= `the cluster refused the key ${keyText(database, key)}: ${result.message}`;
       }

@@ -2,12 +2,12 @@
  * A restore that first shows what it would do: it writes a plan of differences (backup/changes.ts), and later applies just that.
  */
 import { join } from 'node:path';
-import { Bytes, MIB } from '../../base';
+import { Bytes, MIB, sum } from '../../base';
 import { bytesText } from '../../parts/documents';
 import { forEachKey, type Keyspace } from '../../storage';
 import { Applier } from '../backup/applier';
-import { PlanFile } from '../backup/changes';
-import { Differences, type SizedBatch } from '../backup/differences';
+import { PlanFile, type Change } from '../backup/changes';
+import { Differences, type SizedBatch, type SizedChange } from '../backup/differences';
 import type { Layout } from '../backup/layout';
 import { applyLibraries, NO_LIBRARIES, planLibraries, type LibraryPlan } from '../backup/libraries';
 import { failureText, type Loaded } from '../backup/load-rdb';
@@ -107,7 +107,7 @@ export async function prepareUndo(
       let keptText = '';
       const load = async (): Promise<Loaded> => {
         const { applier, refusal } = await plan.apply(record);
-        keptText = applier.kept.text('stay, because clients have written them since the preview');
+        keptText = `${applier.kept.text('stay, because clients have written them since the preview')}. To get their old values, stop those clients, and repeat the restore with --match for these keys`;
         return { keys: applier.keys, kept: applier.kept.count, failure: failureText(applier, refusal) };
       };
       const restored = await restore(target, { layout, load, flushes: false, isPartial, isForced: options.isForced });
@@ -120,8 +120,12 @@ class Plan {
   readonly sender: Sender;
   readonly differences: Differences;
   libraries: LibraryPlan = NO_LIBRARIES;
-  /** The changes that free memory come first, so that the others find it. */
-  private readonly files: readonly [freeing: PlanFile, growing: PlanFile];
+  /**
+   * The changes that free memory come first, so that the others find it. But after SWAPDB, a key that goes may have the only
+   * copy of a value whose name is in use in the other database. It goes last, and only if that value has returned.
+   */
+  private readonly files: readonly [freeing: PlanFile, growing: PlanFile, namesakes: PlanFile];
+  private readonly changedNames = new KeySet();
   private readonly restored = new KeySet();
   private density = 1;
   private origin: unknown;
@@ -136,7 +140,8 @@ class Plan {
     const { folder, isForced, onlyMissing, replacesAll = isForced } = options;
     room.freesFirst = true;
     this.sender = new Sender(world, connect, signal);
-    this.files = [new PlanFile(world.files, join(folder, 'plan-1')), new PlanFile(world.files, join(folder, 'plan-2'))];
+    const fileOf = (name: string): PlanFile => new PlanFile(world.files, join(folder, `plan-${name}`));
+    this.files = [fileOf('freeing'), fileOf('growing'), fileOf('namesakes')];
     this.differences = new Differences(this.sender, {
       onlyMissing,
       isForced: replacesAll,
@@ -148,12 +153,16 @@ class Plan {
     const { change, go, return: returning, same, unread } = this.differences.tallies;
     const { flushes, onlyMissing } = this.options;
     const tooLarge = `stay, because they are too large to be compared (${bytesText(COMPARED_BYTES_MAX)})`;
-    const loss = change.count > 0 ? '; they lose their later writes, unless you use --only-missing' : '';
+    const loss =
+      change.count > 0 ? `; they lose their later writes${flushes ? '' : ', unless you use --only-missing'}` : '';
+    const later = go.count > 0 ? ', with all their later writes' : '';
+    const unseen =
+      onlyMissing === true && same.count > 0 ? '; without --only-missing, the preview shows which of them differ' : '';
     return [
       returning.text('return'),
       change.text('change') + loss,
-      go.text('go') + (flushes || onlyMissing === true ? '' : '; keys that were created later stay without --flush'),
-      same.text(onlyMissing === true ? 'exist, and stay as they are' : 'are the same', false),
+      go.text('go') + (flushes || onlyMissing === true ? later : '; keys that were created later stay without --flush'),
+      same.text(onlyMissing === true ? 'exist, and stay as they are' : 'are the same', false) + unseen,
       ...(unread.count > 0
         ? [`${unread.text(tooLarge)}; --force replaces them, whatever clients write meanwhile`]
         : []),
@@ -210,7 +219,10 @@ class Plan {
       );
       for (const file of files) {
         for (const [batch, bytes] of file.batches()) {
-          await applier.apply(batch);
+          const stays = ({ key }: Change): boolean =>
+            file === files[2] && applier.keptNames.has(key.toString('latin1'));
+          for (const { key } of batch.changes.filter(stays)) applier.kept.add(batch.database, key);
+          await applier.apply({ ...batch, changes: batch.changes.filter((change) => !stays(change)) });
           target.report(`${Math.floor((100 * (doneBytes += bytes)) / this.bytes)} %`);
         }
       }
@@ -226,7 +238,7 @@ class Plan {
   }
 
   private get bytes(): number {
-    return this.files[0].bytes + this.files[1].bytes;
+    return sum(this.files, ({ bytes }) => bytes);
   }
 
   private write({ changes, database }: SizedBatch): void {
@@ -234,7 +246,11 @@ class Plan {
       requireScratch(this.target.world.files, this.options, CHECKED_EVERY_BYTES);
       this.checkedBytes = this.bytes + CHECKED_EVERY_BYTES;
     }
-    this.files[0].add({ database, changes: changes.filter(({ growsBy }) => growsBy <= 0) });
-    this.files[1].add({ database, changes: changes.filter(({ growsBy }) => growsBy > 0) });
+    const placeOf = ({ found, growsBy, key, payload }: SizedChange): number => {
+      if (payload.length === 0) return this.changedNames.has(0, new Bytes(key)) ? 2 : 0;
+      if (found !== null && this.options.flushes) this.changedNames.add(0, new Bytes(key));
+      return Number(growsBy > 0);
+    };
+    for (const [place, some] of Map.groupBy(changes, placeOf)) this.files[place].add({ database, changes: some });
   }
 }

@@ -121,7 +121,7 @@ export function deletionText(deletion: Deletion, server?: string): string {
   const match = pattern ?? (isFlush && databases.length === 0 ? '*' : undefined);
   const undo = [
     `slotcache backups restore --at ${at}`,
-    ...(isRepeated === true && !isFlush ? ['--later'] : []),
+    ...(isRepeated === true ? ['--later'] : []),
     ...(databases.length === 0 ? [] : ['--database', databases.join(',')]),
     ...(match === undefined ? [] : ['--match', shellWord(match)]),
     ...(isSwap ? ['--flush'] : []),

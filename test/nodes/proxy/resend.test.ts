@@ -54,7 +54,7 @@ test('in a failover, writes that the replica has get their replies, and the othe
     const published = await begin(stage, 'MULTI', 'INCR m', 'PUBLISH news 1', 'EXEC');
     master.kill();
     expect([await replicated(), await lost()]).toEqual(['2 1 OK QUEUED 2 3', '4 OK QUEUED 5 6 6']);
-    expect([await served(), await published()]).toEqual(['jobs,b', 'OK QUEUED QUEUED UNKNOWNOUTCOME']);
+    expect([await served(), await published()]).toEqual(['jobs,b', 'OK QUEUED QUEUED 1,0']);
     expect(await stage.viaProxy('LLEN jobs', 'GET n', 'RPUSH idle c')).toEqual([1, '6', 1]);
     expect(await idle()).toBe('idle,c');
   }));

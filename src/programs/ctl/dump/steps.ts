@@ -142,14 +142,12 @@ async function planFromEmpty(target: RestoreContext, { files, layout }: Whole, _
 
 async function restoreChosen(context: VerbContext, paths: readonly string[], options: VerbOptions): Promise<void> {
   const { at, backup } = valuesOf(options);
-  if (
-    options.withSettings === true ||
-    paths.some(hasLostWrites) ||
-    (at !== undefined && (paths[0] ?? backup) !== undefined)
-  )
+  if (at !== undefined && (paths[0] ?? backup) !== undefined)
+    throw new Failure(EXIT.usage, '--at takes no backup. If its time has blanks, put it into quotes');
+  if (options.withSettings === true || paths.some(hasLostWrites))
     throw new Failure(
       EXIT.usage,
-      '--at takes no backup, and neither it, --match, --database nor --only-missing goes with --with-settings or lost writes',
+      '--at, --match, --database and --only-missing go with neither --with-settings nor lost writes',
     );
   if (options.onlyMissing === true && [options.flush, options.replace, options.ofRestore].includes(true))
     throw new Failure(EXIT.usage, '--only-missing goes with neither --flush nor --replace, nor with --of-restore');

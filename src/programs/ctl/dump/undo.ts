@@ -59,7 +59,10 @@ export async function restorePast(context: VerbContext, places: Places, options:
   const origin = secondText(moment.second) + (local && ` (${local})`);
   await confirmAndRun(context, places, { origin, prepared }, options);
   if (prepared.gaps.length > 0)
-    throw new Failure(EXIT.degraded, `only a part is restored: ${prepared.gaps.join('; ')}`);
+    throw new Failure(
+      EXIT.degraded,
+      `only a part is restored: ${prepared.gaps.join('; ')}. A backup may have them: restore it with --only-missing`,
+    );
 }
 
 export async function restoreSome(context: VerbContext, places: Places, backup: Backup, options: VerbOptions) {

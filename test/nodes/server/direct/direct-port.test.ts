@@ -56,7 +56,8 @@ test('the direct name leads to the master and its replicas, which serve like one
   await expect(replica.set('b', '2')).rejects.toThrow('READONLY');
   const proxy = once(cluster.port);
   const fieldOf = (rows: unknown, name: string) => (rows as string[][]).map((row) => row[row.indexOf(name) + 1]);
-  expect(fieldOf(await proxy.call('SENTINEL', 'MASTERS'), 'name')).toEqual(['mymaster', NAME]);
+  const names = ['', '-zone-a', '-zone-b', '-zone-c'].flatMap((zone) => [`mymaster${zone}`, NAME + zone]);
+  expect(fieldOf(await proxy.call('SENTINEL', 'MASTERS'), 'name')).toEqual(names);
   expect(fieldOf(await proxy.call('SENTINEL', 'REPLICAS', NAME), 'port')).toEqual(
     (['server 1.2', 'server 1.3'] as const).map((name) => String(directPortOf(cluster, name))),
   );
