@@ -119,6 +119,25 @@ test('a sharp drop is an event, but moves, expiry, a busy queue and a small drop
     expect(startMs - Date.parse(UNDO.exec(events[0].text)![1])).toSatisfy((ms: number) => ms > -50 && ms < 1000);
   }));
 
+test('the undo of a sweep reaches back to its beginning in a group that has lost only a small share', () =>
+  play({ files: 'everysec' }, async (stage) => {
+    const next = watch(stage);
+    await stage.move('0-511', 2);
+    const groupOf = (key: string) => stage.view.ownerOf(stage.view.slotOf(0, Buffer.from(key), 0, key.length))!.id;
+    const carts = Map.groupBy(keysOf(3000, 'cart:'), groupOf);
+    const others = keysOf(20_000).filter((key) => groupOf(key) === 1);
+    await stage.viaProxy(...[...carts.values(), others].map((keys) => `MSET ${keys.join(' v ')} v`));
+    await stage.runFor(3000);
+    const startMs = stage.masterOf(1).node.clock.wallMs();
+    for (const group of [1, 2]) {
+      await stage.viaProxy(`UNLINK ${carts.get(group)!.join(' ')}`);
+      await stage.runFor(4000);
+    }
+    const [{ text }] = await next();
+    expect(text).toContain('--match "cart:*"');
+    expect(startMs - Date.parse(UNDO.exec(text)![1])).toSatisfy((ms: number) => ms > -50 && ms < 1000);
+  }));
+
 test('a drop of many keys that are a small share is no event, but the log names its client and its time', () =>
   play({ files: 'everysec' }, async (stage) => {
     const next = watch(stage);

@@ -103,6 +103,26 @@ test('the undo of a flush, a swap or a drop leaves other databases, prefixes and
   expect(await say(...reads)).toEqual([['1', null], 'app', 'OK', '2', 'OK', ['2', '1'], 'OK', 0]);
 });
 
+test('the undo of a drop with two prefixes leaves a released lock alone', async () => {
+  const { nextSecond, printedUndo, run, say, send } = await undoStage();
+  const all = [...sets('cart:', 1500), ...sets('my-user:', 1500)];
+  await send([...all, ['SET', 'lock:x', 1]]);
+  await nextSecond().then(nextSecond);
+  await send(all.map(([, key]) => ['DEL', key]));
+  const undo = await printedUndo();
+  await say('DEL lock:x');
+  expect(await run(undo), undo).toMatch(/^0 .*restored 3,000 keys/s);
+});
+
+test('a key returns although a wrong expiry has removed it since the preview', async () => {
+  const { nextSecond, restore, say } = await undoStage();
+  await say('SET key good');
+  const second = await nextSecond();
+  await say('PEXPIRE key 1500');
+  expect(await restore(`--at ${second}`, () => sleep(1500))).toMatch(/^0 .*restored 1 keys/s);
+  expect(await say('GET key', 'TTL key')).toEqual(['good', -1]);
+});
+
 test('the undo of a swap keeps the only copy of a key that clients go on writing', async () => {
   const { printedUndo, run, say } = await undoStage();
   await say('MSET count 1000 idle 1', 'SWAPDB 0 1', 'INCR count');

@@ -5,7 +5,7 @@
  */
 import { asBuffer, sum } from '../../base';
 import type { CommandArguments } from '../../commands';
-import type { Deletion } from '../../parts/views';
+import { PREFIXES_MAX, type Deletion } from '../../parts/views';
 
 const COLON = 0x3a;
 const PREFIX_BYTES_MAX = 48;
@@ -53,7 +53,7 @@ export class DeletedNames {
   }
 
   /** The narrowest choice of keys that explains a drop of this size, and when their deletion began. */
-  scopeOf(droppedKeys: number): Partial<Pick<Deletion, 'atMs' | 'databases' | 'pattern'>> {
+  scopeOf(droppedKeys: number): Partial<Pick<Deletion, 'atMs' | 'databases' | 'prefixes'>> {
     const all = [...this.entries.values()].filter(({ keys }) => keys > 0);
     const explains = (some: readonly Entry[]): boolean =>
       sum(some, ({ keys }) => keys) >= EXPLAINED_SHARE * droppedKeys;
@@ -63,10 +63,10 @@ export class DeletedNames {
     if (chosen.length === 0) return {};
     // New keys may have hidden the beginning of the drop in the second before.
     const atMs = Math.min(...chosen.flatMap(({ firstMs, formerMs }) => [firstMs, formerMs]));
-    const [{ prefix }] = chosen;
-    const hasPattern = PLAIN_PREFIX.test(prefix) && chosen.every((each) => each.prefix === prefix);
+    const prefixes = [...new Set(chosen.map(({ prefix }) => prefix))];
+    const arePlain = prefixes.length <= PREFIXES_MAX && prefixes.every((prefix) => PLAIN_PREFIX.test(prefix));
     const databases = [...new Set(chosen.map(({ database }) => database))].sort((a, b) => a - b);
-    return { atMs, databases, ...(hasPattern && { pattern: `${prefix}*` }) };
+    return { atMs, databases, ...(arePlain && { prefixes }) };
   }
 
   /** Must be called once a second, before `scopeOf`. */

@@ -43,15 +43,18 @@ const PERIOD_MS = 15 * MINUTE_MS;
 const AT_ONCE_MAX = { ofSender: 5, beforeSmall: 15, beforeLarge: 30 };
 /** The limit for the sums of a period, and for the clients that a drop is credited to. */
 const SENDERS_MAX = 16;
+/** The leader is told of the last drops of at least so many keys, because a sharp one of another group may continue them. */
+const SMALL = { keysMin: 100, count: 4 };
 const LISTED_MS = 10 * MINUTE_MS;
 
-type Facts = Pick<Deletion, 'command' | 'databases' | 'pattern' | 'sender' | 'keys' | 'atMs'>;
+type Facts = Pick<Deletion, 'command' | 'databases' | 'pattern' | 'prefixes' | 'sender' | 'keys' | 'atMs'>;
 
 export class DeletionWatch {
   /** The sharp drops since the start, including those by a flush. */
   sharpDrops = 0;
   infoText = '';
   private listed: Deletion[] = [];
+  private small: Deletion[] = [];
   private lastNumber = 0;
   private period = 0;
   /** The repetition keys of what this period has listed at once. */
@@ -113,6 +116,8 @@ export class DeletionWatch {
     this.followKeys(nowMs);
     this.followPeriod(nowMs);
     if (this.listed.length > 0 && this.listed[0].number < nowMs - LISTED_MS) this.setListed(this.listed.slice(1));
+    if (this.small.length > 0 && this.small[0].endMs < nowMs - LISTED_MS)
+      this.setListed(this.listed, this.small.slice(1));
   }
 
   private get keyCount(): number {
@@ -136,11 +141,7 @@ export class DeletionWatch {
     drop.keys += fall;
     if (fall > 0) drop.grownMs = nowMs;
     const ageMs = nowMs - drop.atMs;
-    if (fall > 0 && drop.keys >= SHARP.keysMin)
-      this.node.persistence.history.noteDeletion(
-        drop.keys,
-        nowMs - startOfSecond(this.names.scopeOf(drop.keys).atMs ?? drop.atMs),
-      );
+    if (fall > 0 && drop.keys >= SMALL.keysMin) this.noteGrowth(drop, nowMs);
     if (!isSharp(drop.keys, drop.ofKeys)) {
       const keysDue = (SHARP.share * drop.ofKeys * Math.max(0, ageMs - DROP_MS.patience)) / SHARP.withinMs;
       if (drop.keys > keysDue && nowMs - drop.grownMs <= DROP_MS.patience) return;
@@ -161,6 +162,15 @@ export class DeletionWatch {
     } else if (drop.keys >= SHARP.keysMin) this.log(this.deletionOf(facts));
   }
 
+  private noteGrowth({ atMs, keys }: Pick<Facts, 'atMs' | 'keys'>, nowMs: number): void {
+    const drop = this.deletionOf({ command: 'DEL', sender: null, atMs, keys, ...this.names.scopeOf(keys) });
+    if (keys >= SHARP.keysMin) this.node.persistence.history.noteDeletion(keys, nowMs - startOfSecond(drop.atMs));
+    if (this.isReplayed || this.node.controlPlane === null || (drop.prefixes === undefined && keys < SHARP.keysMin))
+      return;
+    const others = this.small.filter(({ endMs }) => endMs < atMs);
+    this.setListed(this.listed, [...others, drop].slice(-SMALL.count));
+  }
+
   private forgetDrop(): void {
     this.names.reset(this.drop === null || this.drop.keys < SHARP.keysMin);
     this.drop = null;
@@ -175,9 +185,9 @@ export class DeletionWatch {
     else if (this.credits.size < SENDERS_MAX) this.credits.set(key, { sender, keys });
   }
 
-  private deletionOf({ atMs, command, databases, keys, pattern, sender }: Facts): Deletion {
+  private deletionOf({ atMs, command, databases, keys, pattern, prefixes, sender }: Facts): Deletion {
     const { isKept, times } = this.node.persistence.history;
-    const scope = { ...(pattern && { pattern }), ...(databases && { databases }) };
+    const scope = { ...(pattern && { pattern }), ...(prefixes && { prefixes }), ...(databases && { databases }) };
     const span = { atMs, endMs: this.node.clock.wallMs(), ...(times.isRepeated(atMs) && { isRepeated: true }) };
     return { number: 0, command, ...scope, sender, keys, times: 1, ...span, isUndoable: isKept };
   }
@@ -222,9 +232,10 @@ export class DeletionWatch {
     this.setListed([...this.listed, { ...deletion, number: this.lastNumber }]);
   }
 
-  private setListed(listed: Deletion[]): void {
+  private setListed(listed: Deletion[], small = this.small): void {
     this.listed = listed;
-    this.infoText = writeDeletions(listed);
+    this.small = small;
+    this.infoText = writeDeletions([...listed, ...small]);
   }
 
   /** The address at which a program on this machine reaches the node. */

@@ -93,16 +93,20 @@ export class Applier {
     await this.options.record?.(database, done);
   }
 
-  /** A key that differs may be done, because its command was repeated. Or a new master may dump its value in another order. */
+  /** A key that differs may be done, because its command was repeated. It may have expired. Or a new master may dump its value in another order. */
   private async lookAgain(database: number, changes: readonly Change[], results: Result[]): Promise<void> {
     const { present } = this;
     const doubtful = [...results.keys()].filter((i) => results[i] === 'differs');
     if (doubtful.length === 0) return;
+    const nowMs = this.sender.world.clock.wallMs();
+    const hasExpired = ({ found }: Change): boolean =>
+      found !== null && found !== 'any' && found[1] > 0 && found[1] <= nowMs;
     const again = new Map<number, Change>();
     const keys = doubtful.map((at) => changes[at].key);
     await present.visit(database, keys, (i, now) => {
       const [at, change] = [doubtful[i], changes[doubtful[i]]];
       if (present.isDone(now, change)) results[at] = 'done';
+      else if (now.bytes === 0 && hasExpired(change)) again.set(at, { ...change, found: null });
       else if (now.payload !== null && change.found !== null && change.found !== 'any' && change.found[2] !== '') {
         const found = present.fingerprintOf(now.payload, now.expiry);
         if (found[1] === change.found[1] && found[2] === change.found[2]) again.set(at, { ...change, found });
@@ -142,10 +146,14 @@ export class Applier {
       const name = hiddenNameOf(database, change.key, sender.world.random.identifier().slice(0, 16), slotOf);
       const wrap = (command: Command): Command => (allowsOom ? ['EVAL', RUN, 1, name, ...command] : command);
       const hidden = await buildHidden(sender, database, change, name, wrap);
+      const { repetitions } = sender;
       const isBuilt = !(hidden instanceof CacheError);
       [answer] = isBuilt ? await sender.ask(database, [publicationOf(change, hidden, allowsOom)]) : [hidden];
       if (answer === 1) break;
-      await sender.ask(database, [['UNLINK', name]]);
+      const isRepeated = sender.repetitions > repetitions;
+      const [unlinked] = await sender.ask(database, [['UNLINK', name]]);
+      // The first try has renamed it, and clients may have used the value up since.
+      if (isRepeated && unlinked === 0 && typeof answer === 'number') return 1;
       if (answer === -1) answer = NOT_WHOLE;
       else if (isOutOfMemory(answer) && !allowsOom && this.overdraftBytes > 0) allowsOom = true;
       else if (!(answer instanceof CacheError) || (answer.code === 'REPLY' && !isPassing(answer))) break;

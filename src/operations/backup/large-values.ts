@@ -4,7 +4,7 @@
  * A part of unknown outcome may still run late, so each try has a name of its own. A hidden key expires, in case the
  * restore is killed.
  */
-import { Bytes, CacheError, HOUR_MS, KIB } from '../../base';
+import { Bytes, CacheError, KIB, MINUTE_MS } from '../../base';
 import { decodeReply, replyEnd } from '../../resp';
 import { Dumps, NO_EXPIRY, SnapshotWalk, TransferFormat, type Keyspace, type LargeLimits } from '../../storage';
 import { StandardKeyspace } from '../../values';
@@ -20,6 +20,9 @@ export interface Hidden {
 }
 
 const PREFIX = 'slotcache:restoring:';
+/** Each batch renews this time. */
+const HIDDEN_MS = 2 * MINUTE_MS;
+const NAMES_TRIED_MAX = 100_000;
 const BATCH_BYTES = 128 * KIB;
 const STRING_BYTES_MAX = 2 ** 31 - 1;
 /** Pending entries go in one piece, because only a RESTORE keeps those whose entries were deleted. */
@@ -35,10 +38,12 @@ const LENGTHS: Partial<Record<string, string>> = {
 /** Returns a new name in the slot of the key. A hash tag keeps it there by most rules; else numbers are tried. */
 export function hiddenNameOf(database: number, key: Buffer, id: string, slotOf: SlotFinder): Buffer {
   const slot = slotOf(database, key);
-  const tagged = (tag: string): Buffer => Buffer.from(`${PREFIX}${id}:{${tag}}`, 'latin1');
   const text = key.toString('latin1');
-  for (let i = 0, name = tagged(/^[^{]*\{([^}]+)\}/.exec(text)?.[1] ?? text); ; name = tagged(String(i++)))
-    if (slotOf(database, name) === slot) return name;
+  const named = (name: string): Buffer => Buffer.from(name, 'latin1');
+  let name = named(`${PREFIX}${id}:{${/^[^{]*\{([^}]+)\}/.exec(text)?.[1] ?? text}}`);
+  // A rule may cover the prefix, so the numbers come before it. If no name is found, the server refuses the key.
+  for (let i = 0; i < NAMES_TRIED_MAX && slotOf(database, name) !== slot; i++) name = named(`{${i}}${PREFIX}${id}`);
+  return name;
 }
 
 /**
@@ -59,7 +64,7 @@ export async function buildHidden(
     let expiringFields = 0;
     for (const parts of partsOf(keyspace)) {
       expiringFields += parts.filter(([word]) => String(word) === 'HPEXPIREAT').length;
-      const answers = await sender.askOnce(database, [...parts.map(wrap), ['PEXPIRE', name, HOUR_MS]]);
+      const answers = await sender.askOnce(database, [...parts.map(wrap), ['PEXPIRE', name, HIDDEN_MS]]);
       const error = Array.isArray(answers) ? answers.find((answer) => answer instanceof CacheError) : answers;
       if (error !== undefined) return error;
     }

@@ -19,6 +19,8 @@ const ANSWER_MS_MAX = 5 * MINUTE_MS;
 const KEY_BYTES_SHOWN = 60;
 
 export class Sender {
+  /** How often commands were sent again. */
+  repetitions = 0;
   private client: Client | null = null;
   private database: number | null = null;
 
@@ -42,6 +44,7 @@ export class Sender {
       }
       const { message } = Array.isArray(replies) ? (answers[open[0]] as CacheError) : replies;
       if (failures + 1 === TRIES) throw new CacheError('UNKNOWN_OUTCOME', message);
+      this.repetitions++;
       this.world.log('notice', `A restore sends some keys again, because ${message}`);
       await rest(this, backOffMs(100, 5000, failures));
     }

@@ -107,7 +107,7 @@ export async function prepareUndo(
       let keptText = '';
       const load = async (): Promise<Loaded> => {
         const { applier, refusal } = await plan.apply(record);
-        keptText = `${applier.kept.text('stay, because clients have written them since the preview')}. To get their old values, stop those clients, and repeat the restore with --match for these keys`;
+        keptText = `${applier.kept.text('stay, because clients have written them since the preview, or they were evicted')}. To get their old values, stop those clients, and repeat the restore with --match for these keys`;
         return { keys: applier.keys, kept: applier.kept.count, failure: failureText(applier, refusal) };
       };
       const restored = await restore(target, { layout, load, flushes: false, isPartial, isForced: options.isForced });

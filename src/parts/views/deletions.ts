@@ -10,7 +10,9 @@ import { shellWord, timeText } from '../documents';
 
 /** A client's deletions are credited to it in portions of so many keys, so that a single DEL only adds to a counter. */
 export const CREDIT_KEYS = 256;
+export const PREFIXES_MAX = 8;
 const NAME_CHARS_MAX = 64;
+const CONTINUATION_MS = 10_000;
 const NOTE_PREFIX = 'client:';
 
 export type Sender = Parsed<typeof SENDER>;
@@ -28,12 +30,14 @@ const SENDER_NOTE = v.object({
 
 export type Deletion = Parsed<typeof DELETION>;
 const DELETION = v.object({
-  /** It rises with each deletion that a node lists. */
+  /** It rises with each deletion that a node lists. It is 0 for a drop that is too small for an event of its own. */
   number: v.number(),
   /** A flush or a swap with its databases, as in `FLUSHDB 0`. `DEL` stands for a sharp drop of keys. */
   command: v.string(),
-  /** The pattern of a tenant's keys, or of those that explain a drop; and the databases of a drop. */
+  /** For a tenant's flush: the pattern of its keys. */
   pattern: v.exactOptional(v.string()),
+  /** For a drop: how the names of its keys begin, and where they were. */
+  prefixes: v.exactOptional(v.array(v.string())),
   databases: v.exactOptional(v.array(v.number())),
   sender: v.nullable(SENDER),
   keys: v.number(),
@@ -91,10 +95,11 @@ export function repetitionKey({ command, pattern, sender }: Deletion): string {
 }
 
 export function mergeDeletions(one: Deletion, other: Deletion): Deletion {
-  const { databases, pattern, ...rest } = one;
+  const { databases, prefixes, ...rest } = one;
+  const joined = prefixes && other.prefixes && [...new Set([...prefixes, ...other.prefixes])];
   return {
     ...rest,
-    ...(pattern !== undefined && pattern === other.pattern && { pattern }),
+    ...(joined && joined.length <= PREFIXES_MAX && { prefixes: joined }),
     ...(databases && other.databases && { databases: [...new Set([...databases, ...other.databases])] }),
     ...(other.isRepeated === true && { isRepeated: true }),
     sender: one.sender ?? other.sender,
@@ -108,7 +113,7 @@ export function mergeDeletions(one: Deletion, other: Deletion): Deletion {
 
 /** The text of the event. @param server the address of a server that is in no cluster */
 export function deletionText(deletion: Deletion, server?: string): string {
-  const { atMs, command, isRepeated, isUndoable, keys, pattern, times } = deletion;
+  const { atMs, command, isRepeated, isUndoable, keys, pattern, prefixes, times } = deletion;
   const isSwap = command.startsWith('SWAPDB');
   const cause = times > 1 ? `${command}, sent ${times} times,` : command;
   const what = command === 'DEL' ? `DROP ${keys}` : `${isSwap ? 'SWAP' : 'FLUSH'} ${keys} (${cause})`;
@@ -118,7 +123,7 @@ export function deletionText(deletion: Deletion, server?: string): string {
   const at = timeText(atMs).replace(isFlush ? '.000' : /\.\d+/, isFlush ? '.001' : '');
   const databases = deletion.databases ?? command.match(/\d+/g) ?? [];
   // With a pattern, a restore leaves the function libraries alone, as FLUSHALL has done.
-  const match = pattern ?? (isFlush && databases.length === 0 ? '*' : undefined);
+  const match = pattern ?? (prefixes && patternOf(prefixes)) ?? (isFlush && databases.length === 0 ? '*' : undefined);
   const undo = [
     `slotcache backups restore --at ${at}`,
     ...(isRepeated === true ? ['--later'] : []),
@@ -130,6 +135,20 @@ export function deletionText(deletion: Deletion, server?: string): string {
     ...(command === 'DEL' ? ['--only-missing'] : []),
   ];
   return `KEYS ${what} UNDO ${undo.join(' ')}`;
+}
+
+/** One pattern for all: each place has the letters that any of the prefixes has there. */
+function patternOf(prefixes: readonly string[]): string {
+  const places = Array.from({ length: Math.min(...prefixes.map(({ length }) => length)) }, (_, i) => {
+    const letters = [...new Set(prefixes.map((prefix) => prefix[i]))];
+    return letters.length === 1 ? letters[0] : `[${letters.join('').replace('-', '\\-')}]`;
+  });
+  return `${places.join('')}*`;
+}
+
+/** Whether one drop goes on where another has ended, as when a SCAN comes to the next group. */
+export function continues(later: Deletion, earlier: Deletion): boolean {
+  return later.atMs < earlier.endMs + CONTINUATION_MS;
 }
 
 function encoded(value: object): string {

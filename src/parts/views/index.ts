@@ -19,7 +19,9 @@ export {
 export { ConfigConnection, type Connect, type Words } from './config-connection';
 export {
   CREDIT_KEYS,
+  continues,
   deletionText,
+  PREFIXES_MAX,
   mergeDeletions,
   noteLine,
   readDeletions,

@@ -6,15 +6,20 @@
  * the number of each member's last deletion that has an event. So a new leader neither misses nor repeats one.
  */
 import { groupBy } from '../../../base';
-import { deletionText, mergeDeletions, readDeletions, repetitionKey, senderText } from '../../../parts/views';
+import {
+  continues,
+  deletionText,
+  mergeDeletions,
+  readDeletions,
+  repetitionKey,
+  senderText,
+} from '../../../parts/views';
 import type { Deletion } from '../../../parts/views';
 import type { ControlHost, ControlPart } from '../control-host';
 import type { Monitor } from '../failover/monitor';
 
 /** The time that the other masters get to run the same command, and to answer. */
 const GATHER_MS = 500;
-/** A drop that begins so soon after the end of another continues it, as when a SCAN goes on to the next group. */
-const CONTINUATION_MS = 10_000;
 
 export class DeletionEvents implements ControlPart {
   private cancel: (() => void) | null = null;
@@ -59,6 +64,14 @@ export class DeletionEvents implements ControlPart {
     return deletions;
   }
 
+  /** A sweep may have begun in a group that has lost only a small share of its keys. The one that began last comes first. */
+  private dropsBefore({ prefixes }: Deletion): Deletion[] {
+    const small = [...this.host.state.members.keys()]
+      .flatMap((id) => readDeletions(this.monitor.info(id)?.deletions ?? ''))
+      .filter((each) => each.number === 0 && (each.prefixes?.some((one) => prefixes?.includes(one)) ?? !prefixes));
+    return [...small, ...(this.lastDrop === null ? [] : [this.lastDrop])].sort((a, b) => b.atMs - a.atMs);
+  }
+
   /** Proposes the event of the oldest deletion, and then that of the next. */
   private propose(): void {
     const { host } = this;
@@ -78,9 +91,8 @@ export class DeletionEvents implements ControlPart {
     const totals = byMember.map(({ total }) => total);
     const deletion = { ...totals.reduce(mergeDeletions), times: Math.max(...totals.map(({ times }) => times)) };
     if (deletion.command === 'DEL') {
-      const { lastDrop } = this;
-      if (lastDrop !== null && deletion.atMs < lastDrop.endMs + CONTINUATION_MS)
-        deletion.atMs = Math.min(deletion.atMs, lastDrop.atMs);
+      for (const earlier of this.dropsBefore(deletion))
+        if (continues(deletion, earlier)) deletion.atMs = Math.min(deletion.atMs, earlier.atMs);
       this.lastDrop = deletion;
     }
     const numbers = byMember.map(({ id, number }) => [id, number] as const);
