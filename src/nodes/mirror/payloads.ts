@@ -4,7 +4,7 @@
  * Equal values may have different payloads, and a server refuses those of a newer one. INFO does not tell what a managed
  * service or a proxy accepts, so the form is found by trial, for each version and type of payload.
  */
-import { createHash } from 'node:crypto';
+import { hash as hashBytes } from 'node:crypto';
 import { asBuffer, byteAt, Bytes, Output, sameBytes, stringOfBytes, widen, type Random } from '../../base';
 import {
   Dumps,
@@ -21,7 +21,7 @@ import { StandardKeyspace } from '../../values';
 
 /** Unchanged, or an RDB version: that of Redis 7, of Valkey 9 (for hash fields that expire), and of Redis 6. */
 export const PAYLOAD_FORMS = [null, 10, 80, 9] as const;
-const PLAIN_BYTES_MAX = 1024;
+const PLAIN_BYTES_MAX = 128;
 const FOOTER_BYTES = 10;
 const KEY = Bytes.of('value');
 const STRING_BYTES_MAX = 2 ** 31 - 1;
@@ -150,5 +150,5 @@ function hashOf(text: string, factor: number): number {
 
 function counted({ buffer, start, end }: Bytes): string {
   const isLong = end - start > PLAIN_BYTES_MAX;
-  return `${end - start}:${isLong ? createHash('sha256').update(buffer.subarray(start, end)).digest('base64') : stringOfBytes(buffer, start, end)}`;
+  return `${end - start}:${isLong ? hashBytes('sha256', buffer.subarray(start, end), 'base64') : stringOfBytes(buffer, start, end)}`;
 }
