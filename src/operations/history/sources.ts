@@ -36,7 +36,7 @@ interface Choice extends Cut {
   readonly set: HistorySet;
 }
 
-const READS_AT_ONCE = 4;
+const READS_AT_ONCE = 16;
 
 /** Finds the state of each group after all writes before this second. @throws Problem refused (rejects) */
 export async function pastAt(
@@ -185,6 +185,11 @@ function notCovered(members: readonly Member[], second: number): Problem {
   return new Problem('refused', `${head}; ${lines.join('; ')}`);
 }
 
+async function orThrow(written: Promise<Error | null>): Promise<void> {
+  const error = await written;
+  if (error !== null) throw error;
+}
+
 /** Copies files as they were when they were listed, and returns their paths. */
 function fetchFiles(
   context: HistoryContext,
@@ -198,21 +203,27 @@ function fetchFiles(
     for (const { name, size } of wanted) {
       paths.push(join(folder, `group-${group}-${set.id}-${set.files.findIndex((file) => file.name === name)}`));
       const file = context.world.files.create(paths.at(-1)!);
+      let written: Promise<Error | null> = Promise.resolve(null);
       try {
         const reads: Promise<unknown>[] = [];
-        for (let asked = 0; file.size < size;) {
+        for (let asked = 0, got = 0; got < size;) {
           for (; asked < size && reads.length < READS_AT_ONCE; asked += HISTORY_READ_BYTES) {
             reads.push(askMember(context, client, id, ['SLOTCACHE', 'HISTORY', set.id, name, asked]));
             reads.at(-1)!.catch(() => undefined);
           }
           const bytes = (await reads.shift()) as Buffer;
-          const length = Math.min(HISTORY_READ_BYTES, size - file.size);
+          const length = Math.min(HISTORY_READ_BYTES, size - got);
           if (bytes.length < length) throw new CacheError('UNKNOWN_OUTCOME', `${id} has changed ${name}; try again`);
-          file.write(bytes, 0, length);
-          context.report(`reading ${name} of ${id}: ${Math.floor((100 * file.size) / size)} %`);
+          // Another thread writes, while this one takes the next piece.
+          await orThrow(written);
+          written = new Promise((resolve) => file.writeLater(bytes.subarray(0, length), resolve));
+          got += length;
+          context.report(`reading ${name} of ${id}: ${Math.floor((100 * got) / size)} %`);
           context.signal.throwIfAborted();
         }
+        await orThrow(written);
       } finally {
+        await written;
         file.close();
       }
     }
