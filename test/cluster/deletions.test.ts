@@ -123,7 +123,8 @@ test('the undo of a sweep reaches back to its beginning in a group that has lost
   play({ files: 'everysec' }, async (stage) => {
     const next = watch(stage);
     await stage.move('0-511', 2);
-    const groupOf = (key: string) => stage.view.ownerOf(stage.view.slotOf(0, Buffer.from(key), 0, key.length))!.id;
+    const groupOf = (key: string): number =>
+      stage.view.ownerOf(stage.view.slotOf(0, Buffer.from(key), 0, key.length))!.id;
     const carts = Map.groupBy(keysOf(3000, 'cart:'), groupOf);
     const others = keysOf(20_000).filter((key) => groupOf(key) === 1);
     await stage.viaProxy(...[...carts.values(), others].map((keys) => `MSET ${keys.join(' v ')} v`));

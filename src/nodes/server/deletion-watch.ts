@@ -76,7 +76,7 @@ export class DeletionWatch {
   flushing({ isReplay, keyspace, session }: NodeCall, command: string, keys: number): void {
     if (keys === 0) return;
     const { history, times } = this.node.persistence;
-    history.noteDeletion(keys);
+    history.spared.noteDeletion(keys);
     if (isReplay) return;
     if (!command.startsWith('SWAPDB') && isSharp(keys, this.keyCount)) this.sharpDrops++;
     const own = senderOf(session);
@@ -90,7 +90,7 @@ export class DeletionWatch {
     if (this.deletedKeys === 0) this.firstDeleteMs = keyspace.nowMs;
     this.deletedKeys += keys;
     // The next tick tells whether this is a drop. Until then, no history may go.
-    if (this.deletedKeys >= SHARP.keysMin) this.node.persistence.history.isDeletionOpen = true;
+    if (this.deletedKeys >= SHARP.keysMin) this.node.persistence.history.spared.isDeletionOpen = true;
     this.isReplayed ||= isReplay;
     if (isReplay) return;
     this.names.count(database.index, args, keys, keyspace.nowMs);
@@ -105,7 +105,7 @@ export class DeletionWatch {
     if (keys === undefined) return;
     if (sweep === undefined) return this.credit(sender, keys);
     const { command, pattern, tookMs } = sweep;
-    this.node.persistence.history.noteDeletion(keys, tookMs + SECOND_MS);
+    this.node.persistence.history.spared.noteDeletion(keys, tookMs + SECOND_MS);
     this.add({ command, pattern, sender, keys, atMs: this.node.clock.wallMs() - tookMs });
   }
 
@@ -131,7 +131,7 @@ export class DeletionWatch {
     const fall = keys > before.keys ? before.keys - keys : Math.min(deletedKeys, unexplained);
     this.before = { keys, removedKeys, firstDeleteMs };
     this.deletedKeys = 0;
-    this.node.persistence.history.isDeletionOpen = false;
+    this.node.persistence.history.spared.isDeletionOpen = false;
     this.firstDeleteMs = Infinity;
     // New keys may have hidden the beginning of the drop at the last tick.
     const atMs = Math.min(firstDeleteMs, before.firstDeleteMs);
@@ -164,7 +164,8 @@ export class DeletionWatch {
 
   private noteGrowth({ atMs, keys }: Pick<Facts, 'atMs' | 'keys'>, nowMs: number): void {
     const drop = this.deletionOf({ command: 'DEL', sender: null, atMs, keys, ...this.names.scopeOf(keys) });
-    if (keys >= SHARP.keysMin) this.node.persistence.history.noteDeletion(keys, nowMs - startOfSecond(drop.atMs));
+    if (keys >= SHARP.keysMin)
+      this.node.persistence.history.spared.noteDeletion(keys, nowMs - startOfSecond(drop.atMs));
     if (this.isReplayed || this.node.controlPlane === null || (drop.prefixes === undefined && keys < SHARP.keysMin))
       return;
     const others = this.small.filter(({ endMs }) => endMs < atMs);

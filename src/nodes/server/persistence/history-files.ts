@@ -8,20 +8,16 @@
  * The base of a set is moved first and deleted first. So after a crash, a set with a base is whole or lacks only its end.
  * The folder has some marks too (history-marks.ts). base/system/disk-rule.ts says which sets go before their time.
  */
-import { CacheError, earlySetsOf, HOUR_MS, MINUTE_MS, periodMs, SECOND_MS, sum } from '../../../base';
+import { CacheError, earlySetsOf, MINUTE_MS, periodMs, SECOND_MS, sum } from '../../../base';
 import { timeText } from '../../../parts/documents';
 import { firstSecondOf, HISTORY_FOLDER, RESTORED_FILE, type HistoryListing, type HistorySet } from '../../../storage';
 import type { DataNode } from '../data-node';
-import { HistoryMarks, type Spared } from './history-marks';
+import { HistoryMarks } from './history-marks';
 import { NotedTimes } from './noted-times';
 import { failureOf, fileNameOf, namesIn, pathIn } from './paths';
+import { SparedSets } from './spared-sets';
 
 const REVIEW_EVERY_MS = 250;
-/** A set that was read is spared for so long, because a preview is followed by its restore. Its age counts again much sooner. */
-const READ_MS = { spared: HOUR_MS, unexpired: MINUTE_MS };
-const REPLACEMENTS_KNOWN = 64;
-/** The sets of this last stretch of time stay while it is open whether a deletion is a mistake. */
-const OPEN_MS = 3000;
 const LOG_EVERY_MS = 10 * MINUTE_MS;
 const BASE = /\.\d+\.base\.(rdb|aof)$/;
 const INCREMENT = /\.(\d+)\.incr\.aof$/;
@@ -29,8 +25,7 @@ const INCREMENT = /\.(\d+)\.incr\.aof$/;
 const LIVE = 0;
 
 export class HistoryFiles {
-  /** Whether many keys are being deleted, which may be a mistake. */
-  isDeletionOpen = false;
+  readonly spared: SparedSets;
   readonly times = new NotedTimes((from, to) => this.dueMarks.add(`${from}.rewound.${to}`));
   /** The first second of the oldest set, and that of the live one; 0 if there is none. */
   private firstSecond = 0;
@@ -41,16 +36,12 @@ export class HistoryFiles {
   private readonly known = new Map<number, HistorySet>();
   private reviewAtMs = 0;
   private logAtMs = 0;
-  private spared: readonly Spared[] = [];
-  /** When each base was last read, by its name; monotonic. */
-  private readonly readMs = new Map<string, number>();
-  /** When the last sets were replaced, by their ids; monotonic. After a wrong clock, an id says nothing about that. */
-  private readonly replacedMs = new Map<number, number>();
   /** The marks that the next review writes. */
-  private readonly dueDeletions = new Map<number, Spared>();
   private readonly dueMarks = new Set<string>();
 
-  constructor(private readonly node: DataNode) {}
+  constructor(private readonly node: DataNode) {
+    this.spared = new SparedSets(node);
+  }
 
   get isKept(): boolean {
     return this.keepMs > 0 && this.node.persistence.appendOnly.state === 'on';
@@ -112,10 +103,7 @@ export class HistoryFiles {
     const from = firstSecondOf(files, increments);
     if (from === null) return null;
     files.makeDirectory(this.folder);
-    const marked = [...this.spared, ...this.dueDeletions.values()].map(({ second }) => second);
-    const id = Math.max(this.nowSecond, from - 1, (newest?.id ?? 0) + 1, this.newestId + 1, ...marked);
-    this.replacedMs.set(id, this.node.world.clock.monotonicMs());
-    if (this.replacedMs.size > REPLACEMENTS_KNOWN) this.replacedMs.delete(this.replacedMs.keys().next().value!);
+    const id = this.spared.nextId(Math.max(this.nowSecond, from - 1, (newest?.id ?? 0) + 1));
     return pathIn(this.folder, `${id}.`);
   }
 
@@ -138,21 +126,6 @@ export class HistoryFiles {
     failureOf(() => this.removeNow(this.readSets()));
   }
 
-  /** Spares the files that can undo a deletion of so many keys. They are those that were live so long ago. */
-  noteDeletion(keys: number, agoMs = 0): void {
-    const beganMs = this.node.world.clock.monotonicMs() - agoMs;
-    const replaced = [...this.replacedMs].find(([, atMs]) => atMs >= beganMs)?.[0];
-    const second = replaced ?? Math.max(this.nowSecond, this.newestId + 1, this.liveSecond - 1);
-    // Deletions in different sets need a mark each.
-    const liveKey = replaced ?? -this.newestId;
-    const from = Math.floor((this.node.clock.wallMs() - agoMs + 1) / SECOND_MS) + Number(agoMs === 0);
-    this.dueDeletions.set(liveKey, { second, from, keys: Math.max(keys, this.dueDeletions.get(liveKey)?.keys ?? 0) });
-  }
-
-  private get newestId(): number {
-    return Math.max(this.sets?.at(-1)?.id ?? 0, ...this.replacedMs.keys());
-  }
-
   /** Adds to the record of what the restore of a second has changed. @throws CacheError FILE_FAILED */
   noteRestored(second: number, hashes: Uint8Array): void {
     if (this.isKept) this.marks.add(`${second}.${RESTORED_FILE}`, hashes);
@@ -173,14 +146,13 @@ export class HistoryFiles {
   /** Returns the path of a file of a listing, also if its set was replaced since; null if it is gone. That set is then spared. */
   pathOf(id: number, name: string): string | null {
     if (name === RESTORED_FILE) return pathIn(this.folder, `${id}.${name}`);
-    const { persistence, world } = this.node;
-    const { appendOnly } = persistence;
+    const { appendOnly } = this.node.persistence;
     const parts = id === LIVE && appendOnly.state !== 'off' ? appendOnly.directory.parts : [];
     const live = parts.find(({ path }) => fileNameOf(path) === name);
     const sets = live === undefined ? this.readSets().filter((set) => id === LIVE || set.id === id) : [];
     const set = sets.findLast(({ files }) => files.some((file) => file.name === name));
     if (live === undefined && set === undefined) return null;
-    this.readMs.set(set?.files[0].name ?? fileNameOf(parts[0].path), world.clock.monotonicMs());
+    this.spared.noteRead(set?.files[0].name ?? fileNameOf(parts[0].path));
     return live?.path ?? pathIn(this.folder, `${set!.id}.${name}`);
   }
 
@@ -194,7 +166,7 @@ export class HistoryFiles {
       const sets = this.readSets();
       this.node.diskSpace.noteFull();
       failureOf(() => this.writeDueMarks());
-      early = sets.filter((set) => !this.isSpared(set, sets));
+      early = sets.filter((set) => !this.spared.has(set, sets));
       if (early.length === 0 && isForWrite) early = sets.slice(0, 1);
       this.removeNow(early);
     });
@@ -215,8 +187,8 @@ export class HistoryFiles {
     this.reviewAtMs = nowMs + REVIEW_EVERY_MS;
     try {
       const isChanged = this.sets === null;
-      if (isChanged) this.spared = this.marks.spared;
       this.sets ??= this.readSets();
+      if (isChanged) this.spared.review(this.marks, this.sets, this.liveSet().at(0)?.from ?? 0);
       failureOf(() => this.writeDueMarks());
       const surplus = this.surplusOf(this.sets);
       if (!isChanged && surplus.length === 0) return;
@@ -232,7 +204,6 @@ export class HistoryFiles {
           Math.floor((world.files.modifiedMs(persistence.appendOnly.directory.parts.at(-1)!.path) ?? 0) / SECOND_MS),
         );
       this.hasFirstFiles = oldest?.files[0].name.includes('.1.base.') === true;
-      for (const [name, atMs] of this.readMs) if (nowMs - atMs > READ_MS.spared) this.readMs.delete(name);
       this.removeUnused(sets);
     } catch (error) {
       if (!(error instanceof CacheError)) throw error;
@@ -242,26 +213,22 @@ export class HistoryFiles {
   }
 
   private writeDueMarks(): void {
-    const { dueDeletions, dueMarks, isKept, marks } = this;
-    if (dueMarks.size + dueDeletions.size === 0) return;
+    const { dueMarks, isKept, spared } = this;
+    if (dueMarks.size === 0 && !spared.hasDueMarks) return;
     // During the load of its files, a node does not append to them yet.
     if (!isKept && this.keepMs > 0 && this.node.settings.values['appendonly']) return;
-    const [names, deletions] = [[...dueMarks], [...dueDeletions.values()]];
+    const marks = isKept && !this.node.world.files.isInMemory(this.node.settings.values['dir']) ? this.marks : null;
+    const names = [...dueMarks];
     dueMarks.clear();
-    dueDeletions.clear();
-    if (!isKept || this.node.world.files.isInMemory(this.node.settings.values['dir'])) return;
-    // A full disk may refuse the marks.
-    this.spared = [...this.spared, ...deletions];
-    for (const deletion of deletions) marks.spare(deletion, this.newestId);
-    this.spared = marks.spared;
-    for (const name of names) marks.add(name);
+    spared.writeDueMarks(marks);
+    for (const name of names) marks?.add(name);
   }
 
   private surplusOf(sets: readonly HistorySet[]): HistorySet[] {
     if (sets.length === 0 || this.keepMs === 0) return [...sets];
-    const expired = sets.filter((set) => set.to < this.oldestSecond && this.readAgoMs(set) > READ_MS.unexpired);
+    const expired = sets.filter((set) => set.to < this.oldestSecond && !this.spared.isBeingRead(set));
     if (expired.length > 0) return expired;
-    const kept = sets.map((set) => ({ set, bytes: bytesOf(set), isSpared: this.isSpared(set, sets) }));
+    const kept = sets.map((set) => ({ set, bytes: bytesOf(set), isSpared: this.spared.has(set, sets) }));
     const early = earlySetsOf(kept, this.node.diskSpace.divide());
     const nowMs = this.node.world.clock.monotonicMs();
     const hasSpared = early.some(({ isSpared }) => isSpared);
@@ -272,22 +239,6 @@ export class HistoryFiles {
       this.logLoss(lost, 'it exceeds its share of the disk', 'notice');
     }
     return lost;
-  }
-
-  private readAgoMs({ files }: HistorySet): number {
-    return this.node.world.clock.monotonicMs() - (this.readMs.get(files[0].name) ?? -Infinity);
-  }
-
-  /** A deletion that comes during a rewrite is in the set after the first one that is replaced later. */
-  private isSpared(set: HistorySet, sets: readonly HistorySet[]): boolean {
-    const ageMs = this.node.world.clock.monotonicMs() - (this.replacedMs.get(set.id) ?? -Infinity);
-    // The undo of a mistake in this second begins before the last rewrite.
-    const isYoung = ageMs < (this.isDeletionOpen ? OPEN_MS : set === sets.at(-1) ? SECOND_MS : 0);
-    if (isYoung || this.readAgoMs(set) < READ_MS.spared) return true;
-    return this.spared.some(({ from, second }) => {
-      const [first, ...later] = sets.filter(({ id }) => id >= second);
-      return set === first || (later.slice(0, 2).includes(set) && set.from <= from);
-    });
   }
 
   private logLoss(sets: readonly HistorySet[], cause: string, level: 'notice' | 'warning' = 'warning'): void {
