@@ -24,7 +24,7 @@ test('a cluster client that flushes each master makes one event', async () => {
   await Promise.all(client.nodes('master').map((master) => master.flushall()));
   await expectEvent(
     cluster,
-    /FLUSHALL deleted keys, 50 in all\. \(user "default" at 127\.0\.0\.1:\d+, named "job"\) .* --match "\*"$/,
+    /FLUSHALL deleted keys, 50 in all\. \(user "default" at 127\.0\.0\.1:\d+, named "job"\) .* --at \S+Z$/,
   );
 });
 
@@ -66,8 +66,6 @@ test('a single server logs a flush with its undo', async () => {
   onTestFinished(() => client.close());
   for (const words of [['FLUSHALL'], ['SET', 'k', 'v'], ['FLUSHALL']]) await client.command(...words);
   expect(log.mock.calls.map(([, line]) => line).filter((line) => line.includes('deleted keys'))).toEqual([
-    expect.stringMatching(
-      `^From user "default" at 127.* --at \\S+Z --match "\\*" --standalone 127.0.0.1:${server.port}$`,
-    ),
+    expect.stringMatching(`^From user "default" at 127.* --at \\S+Z --standalone 127.0.0.1:${server.port}$`),
   ]);
 });

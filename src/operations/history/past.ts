@@ -22,8 +22,15 @@ export async function preparePast(
 ): Promise<PreparedUndo & { readonly gaps: readonly string[] }> {
   const changed = given.ofRestore === true ? await readRecord(nodes, members, given.second) : undefined;
   const pass = given.pass ?? (changed === undefined ? undefined : 'later');
-  const { covers, gaps, sources } = await pastAt(nodes, members, { ...given, pass }, given);
-  const options = { ...given, changed, covers, flushes: given.flushes || changed !== undefined };
+  const { covers, gaps, isAtFlush, sources } = await pastAt(nodes, members, { ...given, pass }, given);
+  // No flush deletes a function library, so its undo leaves them alone.
+  const options = {
+    ...given,
+    changed,
+    covers,
+    keepsLibraries: isAtFlush,
+    flushes: given.flushes || changed !== undefined,
+  };
   const prepared = await prepareUndo(target, partsOfSources(target, sources, options), options);
   return { ...prepared, gaps, lines: [...prepared.lines, ...gaps] };
 }

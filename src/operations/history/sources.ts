@@ -27,6 +27,8 @@ export interface Past {
   readonly sources: AsyncIterable<Source>;
   /** One line for each group that had keys then, and whose history is gone. */
   readonly gaps: readonly string[];
+  /** Whether the moment is that just before a flush or a swap. */
+  readonly isAtFlush: boolean;
   /** With gaps: whether a key was in one of the other groups. */
   readonly covers: ((database: number, key: Bytes) => boolean) | undefined;
 }
@@ -73,7 +75,13 @@ export async function pastAt(
     const cause = groups.includes(group) ? 'its history does not cover that time' : 'its history has left with it';
     return `the keys that group ${group} had then (${slots} of ${SLOT_COUNT} slots) stay as they are, because ${cause}`;
   });
-  return { sources: sources(), gaps, covers: gaps.length === 0 ? undefined : ownerTest(placement!, covered) };
+  const isAtFlush = [...choices.values()].some((choice) => choice.isAtFlush);
+  return {
+    sources: sources(),
+    gaps,
+    isAtFlush,
+    covers: gaps.length === 0 ? undefined : ownerTest(placement!, covered),
+  };
 }
 
 /** A wrong clock can put a time into any set, and into several. */

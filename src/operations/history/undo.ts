@@ -38,6 +38,7 @@ export interface UndoOptions extends Choice, RebuildOptions {
   readonly isForced: boolean;
   /** Whether present values are replaced although they are too large to be compared; by default, as `isForced`. */
   readonly replacesAll?: boolean;
+  readonly keepsLibraries?: boolean;
   /** Whether the sources can know this key. Without it, they know all. */
   readonly covers?: ((database: number, key: Bytes) => boolean) | undefined;
 }
@@ -84,7 +85,8 @@ export async function prepareUndo(
 ): Promise<PreparedUndo> {
   const plan = new Plan(target, options, await Room.read(target, false));
   const { changed, databases, flushes, onlyMissing, pattern } = options;
-  const hasLibraries = pattern === null && databases === undefined && onlyMissing !== true;
+  const isAboutAll = pattern === null && databases === undefined && onlyMissing !== true;
+  const hasLibraries = isAboutAll && options.keepsLibraries !== true;
   const codes: Uint8Array[] = [];
   try {
     for await (const part of parts) {
@@ -98,7 +100,7 @@ export async function prepareUndo(
     plan.close();
   }
   const { change, go, return: returning, same } = plan.differences.tallies;
-  const isPartial = !hasLibraries || changed !== undefined || options.covers !== undefined;
+  const isPartial = !isAboutAll || changed !== undefined || options.covers !== undefined;
   return {
     counts: { return: returning.count, change: change.count, go: go.count, same: same.count },
     lines: plan.lines,

@@ -122,8 +122,7 @@ export function deletionText(deletion: Deletion, server?: string): string {
   const isFlush = command !== 'DEL' && pattern === undefined;
   const at = timeText(atMs).replace(isFlush ? '.000' : /\.\d+/, isFlush ? '.001' : '');
   const databases = deletion.databases ?? command.match(/\d+/g) ?? [];
-  // With a pattern, a restore leaves the function libraries alone, as FLUSHALL has done.
-  const match = pattern ?? (prefixes && patternOf(prefixes)) ?? (isFlush && databases.length === 0 ? '*' : undefined);
+  const match = pattern ?? (prefixes && patternOf(prefixes));
   const undo = [
     `slotcache backups restore --at ${at}`,
     ...(isRepeated === true ? ['--later'] : []),
