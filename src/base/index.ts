@@ -121,8 +121,23 @@ export {
 } from './settings/data-limits';
 export { similarName } from './settings/advice';
 export { formatExponential, formatFixed, formatGeneral } from './float-format';
-export { AUTO_BYTES_MAX, DATA_FACTOR, dataBytesIn, limitFor } from './system/data-room';
-export { MemoryAccount, tightBytesOf, type AccountOwner } from './system/memory-account';
+export {
+  AUTO_BYTES_MAX,
+  BUFFERS_SHARE_MAX,
+  daemonBytesOfContainer,
+  daemonBytesOfMachine,
+  DATA_FACTOR,
+  dataBytesIn,
+  divideAmongDaemons,
+  limitFor,
+  marginBytesOf,
+  nodeBytesFor,
+  PROXY_WORKER_BYTES,
+  THREAD_BYTES,
+  tightBytesOf,
+  WALK_BYTES_MAX,
+} from './system/memory-budget';
+export { MemoryAccount, type AccountOwner } from './system/memory-account';
 export { checkOptions, demand, isPlainObject } from './settings/options';
 export { FLAG, jsonOrNull, objectOf, readJson, TRUE_OR_MISSING, type Parsed } from './json';
 export { openAddon } from './system/addon';

@@ -6,7 +6,7 @@ import { describe, expect, test } from 'vitest';
 import { parse, stringify } from 'yaml';
 import { parsePromql } from '../../src/platform/admin/alerts/promql';
 import { findProgram } from '../../src/platform/agent/processes';
-import { VERSION } from '../../src/base';
+import { dataBytesIn, GIB, MIB, VERSION } from '../../src/base';
 import { METRICS } from '../../src/parts/prometheus/catalogue';
 import { makeFolder } from '../harness/folder';
 import { rounds } from '../rounds';
@@ -104,6 +104,14 @@ describe.skipIf(lacksHelm)('values', () => {
 
   test.each(MISTAKES.slice(0, rounds(2, Infinity)))('%j is refused', (values, reason) => {
     expect(() => new Rendering(values)).toThrow(reason);
+  });
+
+  test.each([1, 3, 16])('the chart finds as much room in %i GiB as a data node', (gib) => {
+    const values = { server: { resources: { limits: { memory: `${gib}Gi` } } }, persistence: { size: '100Mi' } };
+    const dataMib = dataBytesIn(gib * GIB, { 'repl-backlog-size': 16 * MIB }) / MIB;
+    expect(() => helm(['template', CHART, '--set', 'auth.password=word'], values)).toThrow(
+      `cannot hold the ${dataMib} MiB`,
+    );
   });
 
   test('text stays text, numbers keep their digits, and only proxies have the password', () => {

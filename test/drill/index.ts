@@ -17,6 +17,7 @@ import { drillAdmin, RECOVERIES } from './admin';
 import { drillAvailability, SCENARIOS } from './availability/availability';
 import { drillMachinesUpgrade, MACHINE_UPGRADES } from './availability/machines-upgrade';
 import { drillUpgrade, ORDER_NAMES } from './availability/upgrade';
+import { drillBudget } from './budget';
 import { CONTROL_VARIANTS, drillControl } from './control/control';
 import { monitorLinks, LINK_MONITOR } from './control/link-monitors';
 import { workAsClient, ZONE_CLIENT } from './control/zone-client';
@@ -63,6 +64,7 @@ Drills (default: all), each with its policies
   upgrade   a cluster of the version in --from is upgraded under traffic (Linux)
             separate daemons: ${ORDER_NAMES.join(', ')}; slotcache node: ${Object.keys(MACHINE_UPGRADES).join(', ')}
   admin     cache-admin loses its directory, and is recovered (Linux): ${Object.keys(RECOVERIES).join(', ')}
+  budget    full machines get a save, a synchronisation, a move, an undo and slow readers at once (Linux): machines
   availability  faults of a cluster with default settings, under writers and blocked consumers (Linux):
 ${scenarioLines(SCENARIOS)}
   linearizable  what ioredis sees of three machines with default settings, and the pauses of its writes (root on Linux):
@@ -77,7 +79,7 @@ ${scenarioLines(KUBERNETES_SCENARIOS)}
 Options
   --rounds N       how often each fault is tried
   --seconds N      availability, limits, health: how long the fault or the load lasts
-  --mib N          limits: the memory-limit of each daemon (1024)
+  --mib N          limits: the memory-limit of each daemon (1024); budget: the memory of each machine (4096)
   --loops N        availability: the number of busy loops
   --from DIR       upgrade, admin adopt: a built checkout of the older version
   --shell LINE     kubernetes: no scenario, but this command with kubectl, helm and $CHART; try bash
@@ -97,7 +99,7 @@ const { values, positionals } = readArguments(USAGE, ['rounds', 'seconds', 'loop
     rounds: { type: 'string' },
     seconds: { type: 'string' },
     loops: { type: 'string' },
-    mib: { type: 'string', default: '1024' },
+    mib: { type: 'string' },
     from: { type: 'string' },
     shell: { type: 'string' },
     sandbox: { type: 'string' },
@@ -225,10 +227,15 @@ const DRILLS: Readonly<Record<string, Drill>> = {
       const seconds = numberOf(values.seconds) ?? (name === 'mixed' ? 1800 : 8);
       return new Stage(
         programs,
-        { isPeer: !isOurs, limitBytes: Number(values.mib) * MIB, seconds, seed },
+        { isPeer: !isOurs, limitBytes: Number(values.mib ?? 1024) * MIB, seconds, seed },
         LIMIT_SCENARIOS[name],
       ).run();
     },
+  },
+  budget: {
+    rounds: 1,
+    variants: ['machines'],
+    run: () => drillBudget(Number(values.mib ?? 4096) * MIB),
   },
   health: {
     rounds: Object.keys(MISTAKES).length,

@@ -5,7 +5,7 @@
  * and what malloc keeps, and the kernel kills by these two. A measurement takes some microseconds. So it is repeated
  * only when enough time has passed, or enough bytes were announced, for the process to have come near the next mark.
  *
- * Three marks lie one *margin* apart below the limit. The owner decides what happens above each of them:
+ * Three marks lie one *margin* apart below the limit (memory-budget.ts). The owner decides what happens above each of them:
  *
  *   tight       Memory is won back without harm to clients.
  *   full        Whatever would take more waits, or is refused.
@@ -18,12 +18,9 @@ import { HEAP } from '../heap';
 import { Output } from '../output';
 import { MIB } from '../units';
 import type { World } from '../world';
+import { marginBytesOf, tightBytesOf } from './memory-budget';
 import { heapStatistics, residentBytes } from './process-gauge';
 
-const MARGIN_SHARE = 0.04;
-/** What V8 takes without notice does not shrink with the limit. Only a tiny limit has no room for this. */
-const LAST_MARGIN_BYTES_MIN = 20 * MIB;
-const TINY_LIMIT_BYTES_MAX = 192 * MIB;
 /** With less room than this above its size at the start, a process would refuse all work. */
 const WORK_BYTES_MIN = 64 * MIB;
 const SMALL_LIMIT_BYTES_MAX = 512 * MIB;
@@ -47,13 +44,6 @@ export interface AccountOwner {
   bufferWanted?(bytes: number, isScratch: boolean): void;
   /** Its parts of the account, by their names in INFO and in the metrics. */
   parts(): Record<string, number>;
-}
-
-/** The size from which a process with this limit is tight. */
-export function tightBytesOf(limitBytes: number): number {
-  const marginBytes = limitBytes * MARGIN_SHARE;
-  const extraBytes = Math.min(LAST_MARGIN_BYTES_MIN - marginBytes, (limitBytes - TINY_LIMIT_BYTES_MAX) / 4);
-  return limitBytes * (1 - 3 * MARGIN_SHARE) - Math.max(0, extraBytes);
 }
 
 export class MemoryAccount {
@@ -80,7 +70,7 @@ export class MemoryAccount {
   ) {}
 
   get marginBytes(): number {
-    return this.limitBytes * MARGIN_SHARE;
+    return marginBytesOf(this.limitBytes);
   }
 
   get fullBytes(): number {

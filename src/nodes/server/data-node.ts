@@ -65,7 +65,7 @@ import { Suspension } from './scripts/suspension';
 import { Session } from './session';
 import type { ServerSettings } from './settings';
 import { bindEviction, bindPacking } from './settings/keyspace';
-import { bindAutoMemory } from './settings/memory-limit';
+import { SmallerReplicas } from './replication/smaller-replicas';
 import { HitEstimator } from './sizing/hit-estimator';
 import { Statistics } from './statistics';
 import { KeySizes } from './tracing/key-sizes';
@@ -114,6 +114,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
   /** Large saves and loads get a thread, unless time is simulated. */
   readonly threads: WorkerJobs | undefined;
   readonly throttle: Throttle;
+  readonly smallerReplicas: SmallerReplicas;
   /** Null until a gateway has named a tenant. */
   quotas: Quotas | null = null;
   readonly periodicWork: PeriodicWork;
@@ -223,7 +224,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     this.tasks = new BackgroundTasks(world.clock, this.turn, this.statistics);
     this.diskHold = new DiskHold(this.turn);
     this.limits = protocolLimitsOf(settings);
-    bindAutoMemory(settings, world.log);
+    this.smallerReplicas = new SmallerReplicas(this);
     this.throttle = new Throttle(this);
     this.memory = new NodeMemory(this);
     this.threads = world.clock === realClock ? new WorkerJobs(this) : undefined;

@@ -156,6 +156,7 @@ export class PeriodicWork {
     this.node.blocking.trim();
     this.node.watches.trim();
     this.node.memory.review();
+    this.node.smallerReplicas.review();
     this.node.quotas?.review();
     if (settings.values['activedefrag']) keyspace.compactor.check(this.node.memory.movedBytesMax);
   }

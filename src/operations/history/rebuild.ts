@@ -57,7 +57,7 @@ export async function* rebuild(
 ): AsyncIterable<Rebuilt> {
   const { compresses = false, folder, freeBytes, pattern } = options;
   const { files, random } = context.world;
-  const partBytes = Math.max(PART_BYTES_MIN, Math.min(PART_BYTES_MAX, freeBytes / 4));
+  const partBytes = Math.max(PART_BYTES_MIN, Math.min(PART_BYTES_MAX, freeBytes / 8));
   const countOfAll = Math.ceil((1 + memoryOf(context, source)) / partBytes);
   // A pattern usually matches few keys, so one part is tried first.
   let count = isAll(options) ? countOfAll : 1;

@@ -14,6 +14,8 @@ export const NODE_BYTES_MIN = 256 * MIB;
 export const SAME_SIZE = 1.02;
 /** Data may grow by this factor until a new limit is in force. */
 const GROWTH = 1.05;
+/** The keys of a move are in two nodes until it ends. So a group that gives slots gives a sixteenth of its memory in advance. */
+const KEPT_IN_MOVE = 15 / 16;
 const NODE_SETTINGS = { 'repl-backlog-size': 16 * MIB };
 
 /** The `maxmemory` of a data node with this `memory-limit`. */
@@ -65,8 +67,8 @@ export function limitOf(
   });
   const shareBytes = Math.min(...shares);
   if (shareBytes === Infinity) return inMib(leastBytes);
-  // A group gives its memory to the new groups as its slots leave, and not before.
-  const keptBytes = layout.isMoving ? (shareBytes * slotCount * layout.groups) / SLOT_COUNT : 0;
+  // A group gives its memory to the new groups as its slots leave.
+  const keptBytes = layout.isMoving ? (KEPT_IN_MOVE * shareBytes * slotCount * layout.groups) / SLOT_COUNT : 0;
   return Math.max(
     inMib(leastBytes),
     MIB * Math.round(Math.max(shareBytes, Math.min(currentBytes ?? 0, keptBytes)) / MIB),

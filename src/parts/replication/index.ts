@@ -34,6 +34,7 @@ export {
   releaseOfVersion,
   REDIS_7_4,
   RELEASES,
+  BUDGET_LEVEL,
   CODEC_LEVEL,
   STREAM_LEVEL,
   type Release,

@@ -78,6 +78,8 @@ const QUESTIONS = [...PROBES.map(([command]) => command), 'BF.LOADCHUNK', 'JSON.
 export const STREAM_LEVEL = 'slotcache-stream-2';
 /** The capability of a replica whose compressed values are as small as those of this release. */
 export const CODEC_LEVEL = 'slotcache-codec-2';
+/** The capability of a replica that finds as much room for data in a memory limit as this release. */
+export const BUDGET_LEVEL = 'slotcache-budget-2';
 /** What our replicas send as REPLCONF VERSION. Valkey 9 sends no fields with expiries to an older version. */
 export const ANNOUNCED_VERSION = '9.0.0';
 

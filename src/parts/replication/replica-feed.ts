@@ -54,6 +54,7 @@ export class ReplicaFeed {
   runId = '';
   /** No reply waits for it at present, so new bytes may wait a moment for more. */
   takesBatches = false;
+  knowsBudget = false;
   knowsEndMark = false;
   knowsPsync2 = false;
   knowsCodec = false;

@@ -4,7 +4,7 @@
  * The folder of a daemon is the record that it should run. Nothing else lists the daemons of a machine.
  */
 import { join } from 'node:path';
-import { MIB, replaceFile, sum, type World } from '../../base';
+import { PROXY_WORKER_BYTES, replaceFile, sum, type World } from '../../base';
 import type { ConfigSeat } from '../../operations/machines/layout';
 import {
   loginDirectivesOf,
@@ -46,7 +46,6 @@ const GROUP = /^group-(\d+)$/;
 const RETRY_MS = 15_000;
 /** The other half of the cores is for the data nodes. */
 const CORES_PER_WORKER = 2;
-const WORKER_BYTES_MIN = 256 * MIB;
 
 export class Daemons {
   /** The directives that are particular to each daemon that should run, by its id. */
@@ -235,7 +234,7 @@ export class Daemons {
 
   private defaultsOf(kind: DaemonKind, { configs, peers, shape, trusted }: Common): Directives {
     const { cores, host, options, plainPort, ports, proxyBytes, proxySocket, tlsPort } = this.site;
-    const workers = Math.floor(Math.min(cores / CORES_PER_WORKER, proxyBytes / WORKER_BYTES_MIN));
+    const workers = Math.floor(Math.min(cores / CORES_PER_WORKER, proxyBytes / PROXY_WORKER_BYTES));
     const known = this.isJoiner ? configs.map((seat) => `${seat.id}@${seat.host}`) : peers;
     const follower = { 'config-servers': trusted.map((seat) => `${seat.host}:${ports.config}`).join(' ') };
     const clients = options['cluster-clients'] && { 'cluster-clients': 'yes' };

@@ -90,12 +90,12 @@ function sharedZoneText(group: number): string {
 
 /** @param promisedBytes the limits of all data nodes of this machine */
 export function* memoryTroubles(
-  { dataBytes, host: id }: Site,
+  { dataBytes, host: id, spareBytes }: Site,
   layout: Layout,
   promisedBytes: number,
 ): Iterable<Trouble> {
   const planned = hostNamed(layout, id);
-  if (planned === undefined || promisedBytes <= SAME_SIZE * dataBytes) return;
+  if (planned === undefined || promisedBytes <= SAME_SIZE * dataBytes + spareBytes) return;
   const hasShrunk = planned.dataBytes > SAME_SIZE * dataBytes;
   // While slots move, the groups that give and those that take both have room for them.
   if (layout.isMoving && !hasShrunk) return;

@@ -91,7 +91,7 @@ const table = {
     does: 'Further names or IPv4 addresses under which cluster clients reach this machine, for its certificate.',
   }),
   'memory-limit': memory(0, {
-    does: 'Memory for all daemons together, at least 640mb. 0: the limit of the container or unit, or three quarters of the machine.',
+    does: 'Memory for all daemons together, at least 576mb. 0: that of the container, unit or machine, less a reserve.',
   }),
   'replace-after': integer(60, {
     does: 'Seconds after which the daemons of a silent machine are rebuilt on the others; 0 for never.',

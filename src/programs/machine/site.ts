@@ -8,7 +8,18 @@ import { once } from 'node:events';
 import { accessSync, constants, existsSync, readdirSync } from 'node:fs';
 import { availableParallelism, hostname, networkInterfaces, totalmem } from 'node:os';
 import { dirname, join } from 'node:path';
-import { formatMemory, GIB, memoryLimitBytes, MIB, realFiles, realWorld, systemReason } from '../../base';
+import {
+  daemonBytesOfContainer,
+  daemonBytesOfMachine,
+  divideAmongDaemons,
+  formatMemory,
+  memoryLimitBytes,
+  MIB,
+  parseMemory,
+  realFiles,
+  realWorld,
+  systemReason,
+} from '../../base';
 import { shellWord } from '../../parts/documents';
 import { isLoopback } from '../../net';
 import { destinationOf } from '../../operations/backup/destinations/settings';
@@ -45,6 +56,8 @@ export interface Site extends Entrance {
   readonly cores: number;
   readonly proxyBytes: number;
   readonly dataBytes: number;
+  /** What the budget keeps free in a container. Data nodes that have higher limits from an earlier plan may use it. */
+  readonly spareBytes: number;
   /** The key of the secret file, and the record, at the start. */
   readonly key: string;
   readonly record: MachineRecord | null;
@@ -55,13 +68,6 @@ const LOOPBACK = '127.0.0.1';
 const ANNOUNCED_HOSTS = /^cluster-announce-(ip|hostname|client-ipv4)$/i;
 const ZONE_CHARS_MAX = 64;
 const SOCKET_PATH_BYTES_MAX = 103;
-/** The rest of a machine is left to its system, and to the cache of the append-only files. */
-const MACHINE_SHARE = 3 / 4;
-/** This program and a config server. */
-const CONTROL_BYTES = 192 * MIB;
-const PROXY_SHARE = 1 / 8;
-const PROXY_BYTES_MIN = 192 * MIB;
-const PROXY_BYTES_MAX = 2 * GIB;
 /** A single daemon or an agent has one of these in its directory. */
 const FILES_OF_OTHERS = ['dump.rdb', 'appendonlydir', 'raft', 'nodes'];
 
@@ -215,19 +221,22 @@ function divideMemory(
   options: MachineOptions,
   sharers: number,
   isNew: boolean,
-): Pick<Site, 'proxyBytes' | 'dataBytes'> {
-  const limitBytes = options['memory-limit'] || (memoryLimitBytes() ?? totalmem() * MACHINE_SHARE) / sharers;
-  const inMib = (bytes: number): number => MIB * Math.floor(bytes / MIB);
-  const proxyBytes = inMib(Math.min(PROXY_BYTES_MAX, Math.max(PROXY_BYTES_MIN, limitBytes * PROXY_SHARE)));
-  const dataBytes = inMib(limitBytes - CONTROL_BYTES - proxyBytes);
+): Pick<Site, 'proxyBytes' | 'dataBytes' | 'spareBytes'> {
+  const containerBytes = memoryLimitBytes();
+  const ofMachine = containerBytes === null ? daemonBytesOfMachine(totalmem()) : daemonBytesOfContainer(containerBytes);
+  const daemonBytes = MIB * Math.floor((options['memory-limit'] || ofMachine / sharers) / MIB);
+  const ofProxy = options.lines.proxy.findLast(([name]) => name === 'memory-limit')?.[1] ?? '0';
+  const { dataBytes, proxyBytes } = divideAmongDaemons(daemonBytes, Number(parseMemory(ofProxy)) || null);
   const nodes = isNew ? Math.ceil(options.groups * Math.min(1, (options.replicas + 1) / options.peers.length)) : 1;
   if (dataBytes < nodes * NODE_BYTES_MIN) {
-    const needed = formatMemory(CONTROL_BYTES + proxyBytes + nodes * NODE_BYTES_MIN);
+    const needed = formatMemory(daemonBytes - dataBytes + nodes * NODE_BYTES_MIN);
     refuse(
-      `the daemons of this machine need ${needed} of memory, but have ${formatMemory(inMib(limitBytes))}; see --memory-limit`,
+      `the daemons of this machine need ${needed} of memory, but have ${formatMemory(daemonBytes)}; see --memory-limit`,
     );
   }
-  return { proxyBytes, dataBytes };
+  const spareBytes =
+    options['memory-limit'] === 0 && containerBytes !== null ? (containerBytes - ofMachine) / sharers : 0;
+  return { proxyBytes, dataBytes, spareBytes };
 }
 
 /** A machine that an older version has set up may use these ports for something else, and must still start. */

@@ -33,13 +33,16 @@ export async function drillMachinesUpgrade(older: string, newer: string, variant
   const play = async (machines: Machine[]): Promise<Report> => {
     const installation = await installationOf(machines);
     await prepareUpgrade(installation, choices, folder.at('before.dump'));
+    const [formerBytes] = await roomsOf(machines[0]);
     return underWrites(installation, async (writer) => {
       for (const [i, machine] of machines.entries()) {
         await writer.step(`machine ${i + 1}`, async () => {
           await install(newer, packageOf(machine.host));
           await restart(machine);
+          if (i === 0) await expectFormerRoom(machine, formerBytes);
         });
       }
+      await insist('all members have more room', async () => Math.min(...(await roomsOf(machines[0]))) > formerBytes);
       await expectUpgraded(installation, writer, choices);
     });
   };
@@ -66,6 +69,21 @@ async function restart(machine: Machine): Promise<void> {
   await machine.stop(0);
   machine.start();
   await machine.untilHealthy();
+}
+
+/** The `maxmemory` of each data node, with that of the master first. */
+async function roomsOf(machine: Machine): Promise<number[]> {
+  const rows: { role: string; 'max-bytes': number }[] = JSON.parse(await machine.slotcache('nodes', 'list', '--json'));
+  return rows.toSorted((a, b) => a.role.localeCompare(b.role)).map((row) => row['max-bytes']);
+}
+
+/** An upgraded master must take no more data than the older members can hold. */
+async function expectFormerRoom(machine: Machine, formerBytes: number): Promise<void> {
+  const rows: { id: string; role: string }[] = JSON.parse(await machine.slotcache('nodes', 'list', '--json'));
+  const { id, role } = rows.find((row) => row.id.startsWith(`${machine.host}:`))!;
+  if (role !== 'master') await insist(`${id} is master`, () => machine.slotcache('groups', 'switch', '1', '--to', id));
+  await machine.untilHealthy();
+  await insist('the master has the former room', async () => (await roomsOf(machine))[0] === formerBytes);
 }
 
 async function installationOf(machines: readonly Machine[]): Promise<Installation> {

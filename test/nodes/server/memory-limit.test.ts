@@ -23,8 +23,8 @@ test.each([
   ['512Mi', { 'repl-diskless-load': 'swapdb' }, 128, 64],
   ['512Mi', { 'repl-backlog-size': '190mb' }, 111, 64],
   ['512Mi', { 'client-output-buffer-limit': 'replica 10mb 0 0' }, 257, 10],
-  ['1Gi', {}, 645, 128],
-  ['4Gi', {}, 2970, 256],
+  ['1Gi', {}, 670, 128],
+  ['4Gi', {}, 3321, 256],
   ['100Gi', {}, 24_576, 256],
 ])('auto within %s and %o is %i MiB, with %i MiB for replicas', (limit, more, data, replicas) => {
   const { values, warnings } = nodeWithin(limit, more);

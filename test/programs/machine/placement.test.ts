@@ -175,7 +175,7 @@ test('the memory of a group is that of its fullest machine, and follows its slot
   const calm = layoutOf('abcd', ['abc', 'bcd']);
   expect(limitIn(calm, 1, 6)).toBe(3);
   const growing = layoutOf('abc', ['abc', 'bca'], { isMoving: true });
-  expect([1024, 768, 512].map((slots) => limitIn(growing, 1, 6, slots))).toEqual([6, 4.5, 3]);
+  expect([1024, 768, 512].map((slots) => limitIn(growing, 1, 6, slots))).toEqual([5.625, 4.21875, 3]);
   expect(limitIn(growing, 2, null, 0)).toBe(3);
   const shrinking = { ...growing, groups: 1 };
   expect([limitIn(shrinking, 1, 3), limitIn(shrinking, 2, 3)]).toEqual([6, 3]);
@@ -202,7 +202,7 @@ test('a drained machine gives up each member after its successor has come', () =
 test('idle memory is named with the shape that uses it, and a shape that does not fit is refused', () => {
   const [three, five] = ['abc', 'abcde'].map((hosts) => layoutOf(hosts, ['abc']));
   expect([capacityAdvice(three), capacityAdvice(five)]).toEqual([null, expect.stringContaining('--groups 5')]);
-  expect(capacityOf(five, { groups: 5, replicas: 2 }) / capacityOf(three)).toBeGreaterThan(1.5);
+  expect(capacityOf(five, { groups: 5, replicas: 2 }) / capacityOf(three)).toBeGreaterThan(1.45);
   const large = three.hosts.map((host) => ({ ...host, dataBytes: 46 * GIB }));
   expect(capacityAdvice({ ...three, hosts: large })).toContain('--groups 2');
   expect(whyShapeFails(three, { groups: 1, replicas: 3 })).toContain('need 4 machines');

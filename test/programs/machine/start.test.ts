@@ -183,7 +183,7 @@ test.each([
   ['--proxy tls-port 6381 --proxy tls-cert-file cert.pem', 'absolute path'],
   ['--proxy tls-port 6381', 'tls-cert-file'],
   ['--proxy port 0', 'needs --proxy tls-port'],
-  ['--memory-limit 500mb', 'need 640mb of memory'],
+  ['--memory-limit 500mb', 'need 576mb of memory'],
   ['--groups 20', 'of memory, but have 4gb'],
   ['--maxmemory 1gb', 'write --server maxmemory'],
   ['--server maxmemory-polic x', 'Did you mean --maxmemory-policy'],

@@ -1,4 +1,4 @@
-{{/* Refuses sizes that cannot work, by the rules of docs/guides/memory.md. */}}
+{{/* Refuses sizes that cannot work, by the budget of src/base/system/memory-budget.ts. A test compares the two. */}}
 
 {{/* Turns a size of Kubernetes (1Gi, 1G) or of Redis (1gb, 1g) into MiB. */}}
 {{- define "slotcache.mebibytes" -}}
@@ -23,13 +23,14 @@
 {{- $data := include "slotcache.mebibytes" ($isAuto | ternary 0 .Values.maxmemory) | int -}}
 {{- with include "slotcache.serverMemory" . -}}
 {{- $limit := include "slotcache.mebibytes" . | int -}}
-{{- $tight := mulf $limit 0.88 | int -}}
+{{- $margin := minf (addf 24 (divf $limit 128)) (mulf $limit 0.04) -}}
+{{- $tight := subf $limit (mulf 3 $margin) -}}
 {{- if lt $limit 192 -}}
 {{- fail (printf "A data node cannot work with %s of memory. Give server.resources at least 192Mi. %s" . $wayOut) -}}
-{{- else if gt (add $data 100) $tight -}}
+{{- else if gt (add $data 100) (int $tight) -}}
 {{- fail (printf "maxmemory=%s does not fit into %s of memory. Use maxmemory=auto, or raise server.resources.limits.memory. %s" (include "slotcache.text" $.Values.maxmemory) . $wayOut) -}}
 {{- else if not $data -}}
-{{- $data = divf (sub $tight (add 140 (min 256 (div $limit 16)))) 1.08 | int | min 24576 -}}
+{{- $data = divf (subf $tight 140 (minf 216 (divf $limit 16))) 1.08 | int | min 24576 -}}
 {{- end -}}
 {{- end -}}
 {{- range $component := .Values.standalone | ternary list (list "proxy" "config") -}}

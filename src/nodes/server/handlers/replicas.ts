@@ -13,6 +13,7 @@ import {
   NEWEST_RELEASE,
   OBSERVER,
   releaseOfVersion,
+  BUDGET_LEVEL,
   CODEC_LEVEL,
   STREAM_LEVEL,
   TAKES_STALE,
@@ -62,6 +63,7 @@ export const replicasHandlers: Pick<ServerHandlers, 'PSYNC' | 'REPLCONF' | 'ROLE
       // The state of the node may have changed meanwhile. The replica will reconnect and get the error.
       if (reasonAgainstSyncs(node) !== null) session.kill();
       else replication.syncs.acceptPsync(session, feed, id, Number(nextByte) - 1);
+      node.smallerReplicas.review();
     });
   },
 
@@ -152,6 +154,7 @@ function readReplicaProperty(call: NodeCall, i: number): boolean {
     else if (call.is(value, 'psync2')) feed.knowsPsync2 = true;
     else if (call.is(value, OBSERVER)) feed.isObserver = true;
     else if (call.is(value, TAKES_STALE)) feed.takesStale = true;
+    else if (call.is(value, BUDGET_LEVEL)) feed.knowsBudget = true;
     else if (call.is(value, TELL_END)) feed.awaitsEnd = true;
     else if (call.is(value, CODEC_LEVEL)) feed.knowsCodec = true;
     else if (call.is(value, STREAM_LEVEL)) feed.release = NEWEST_RELEASE;

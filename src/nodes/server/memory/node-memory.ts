@@ -17,6 +17,7 @@
 import {
   assert,
   DATA_FACTOR,
+  marginBytesOf,
   MemoryAccount,
   MIB,
   storeAsDoubles,
@@ -44,6 +45,8 @@ const STUCK_MESSAGE_BYTES_MAX = 64 * MIB;
 const ELEMENT_BYTES = 24;
 /** Eviction begins when only this share of the arena's segments is left. */
 const SPARE_SEGMENTS_SHARE = 1 / 32;
+/** Fewer gaps beyond the budget are not worth a round of compaction. */
+const EXCESS_GAP_BYTES = 32 * MIB;
 /** A process that is full for so long needs the attention of an operator. */
 const FULL_MS_MAX = 3000;
 /** By this share of the limit, a replica that has inherited too much data may grow while it waits for its master's deletions. */
@@ -64,6 +67,8 @@ export class NodeMemory implements AccountOwner {
   /** Whether the process has been full for seconds, so that writes wait or are refused. */
   isShort = false;
 
+  /** Whether `maxmemory` has changed, and the arena has been too large for it ever since. */
+  private isShrinking = false;
   private peak = 0;
   private fullSinceMs = Infinity;
   /** See `noteInherited`; 0 once the process has had room. */
@@ -90,7 +95,10 @@ export class NodeMemory implements AccountOwner {
     this.pool = arena.pool;
     this.peakAtMs = node.keyspace.nowMs;
     arena.mayGrow = (bytes) => this.mayGrow(bytes);
-    node.settings.onChange('maxmemory', () => this.setFitting(this.fittingBytes));
+    node.settings.onChange('maxmemory', () => {
+      this.isShrinking = true;
+      this.setFitting(this.fittingBytes);
+    });
     this.setFitting(Infinity);
   }
 
@@ -239,8 +247,21 @@ export class NodeMemory implements AccountOwner {
   /** Must be called about once a second. */
   review(): void {
     this.reviewShortage();
+    this.reviewGaps();
     if (this.spareSegmentsTaken < 0) this.setAddressable(Infinity);
     else this.node.keyspace.compactor.hurry(this.movedBytesMax);
+  }
+
+  /**
+   * Compacts to the gaps that the budget allows, where others count on that before memory is tight: on the host of a node
+   * without a limit, and after `maxmemory` was lowered, as when a move gives the memory to another node of the machine.
+   */
+  private reviewGaps(): void {
+    const { arena, compactor } = this.node.keyspace;
+    const { activedefrag, maxmemory } = this.node.settings.values;
+    if (maxmemory === 0 || arena.committedBytes <= maxmemory * DATA_FACTOR + EXCESS_GAP_BYTES) this.isShrinking = false;
+    else if (activedefrag && (this.isShrinking || this.account.limitBytes === Infinity))
+      compactor.hurry(Math.min(this.movedBytesMax, marginBytesOf(maxmemory)));
   }
 
   private reviewShortage(): void {

@@ -14,7 +14,7 @@
  * Writers also wait, without that limit, while a slow disk changes to the next append-only file. Their writes could reach no
  * replica meanwhile, so the readers of those keys would have to wait with them.
  */
-import { KIB, MIB } from '../../../base';
+import { BUFFERS_SHARE_MAX, KIB, MIB, WALK_BYTES_MAX } from '../../../base';
 import {
   FLAG_DENYOOM,
   FLAG_MAY_REPLICATE,
@@ -33,8 +33,6 @@ const REVIEW_EVERY_MS = 5;
 const REVIEW_EVERY_BYTES = 64 * KIB;
 /** A client counts as a cause if it has added more than this. Its sum is halved at each tick. */
 const LIGHT_BYTES_MAX = 16 * KIB;
-const WALK_BYTES_MAX = 96 * MIB;
-const WALK_SHARE_MAX = 1 / 16;
 
 export interface WalkBacklog {
   /** Its part of the memory account; null if it is counted elsewhere. */
@@ -171,7 +169,7 @@ export class Throttle {
 
   private highestLoad(): number {
     const nowMs = this.node.world.clock.monotonicMs();
-    const walkBytesMax = Math.min(WALK_BYTES_MAX, this.node.memory.account.limitBytes * WALK_SHARE_MAX);
+    const walkBytesMax = Math.min(WALK_BYTES_MAX, this.node.memory.account.limitBytes * BUFFERS_SHARE_MAX);
     const overdrawnLoad = this.node.memory.overdrawnBytes / walkBytesMax;
     let load = 0;
     this.waitMsMax = WAIT_MS_MAX;

@@ -9,6 +9,7 @@ import { availableParallelism } from 'node:os';
 import type { Worker } from 'node:worker_threads';
 import {
   MIB,
+  THREAD_BYTES,
   tightBytesOf,
   VERSION,
   type BufferPool,
@@ -21,8 +22,6 @@ import { startWorker } from '../start-worker';
 
 /** A smaller job is over before a thread has started. */
 const JOB_BYTES_MIN = 32 * MIB;
-/** What a thread and its queues take (measured: 15 to 25 MB). */
-const THREAD_BYTES = 24 * MIB;
 /** So much memory may be resident before the keyspace uses it. */
 const POPULATED_BYTES = 32 * MIB;
 /** A thread has failed when the main thread has waited so long for a block. */

@@ -20,6 +20,7 @@ import { addressText, asInsider, latestClientTls, networkOf, NO_CONNECTION, type
 import {
   ANNOUNCED_VERSION,
   memberCapability,
+  BUDGET_LEVEL,
   CODEC_LEVEL,
   STREAM_LEVEL,
   STREAM_PIECE_BYTES,
@@ -358,6 +359,7 @@ export class ReplicaRole implements Flushable {
         STREAM_LEVEL,
         CODEC_LEVEL,
         TELL_END,
+        BUDGET_LEVEL,
         ...(controlPlane ? [memberCapability(controlPlane.identity.node, runId)] : []),
       ],
       place: position,

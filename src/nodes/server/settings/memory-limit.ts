@@ -28,10 +28,15 @@ const DATA_BYTES_MIN = 12 * MIB;
 type Values = ServerSettings['values'];
 
 /**
- * Replaces `auto` by a number, now and whenever a client sets it or changes `memory-limit`.
+ * Replaces `auto` by a number, now and whenever a client sets it or changes `memory-limit`. Returns a function that does it again.
+ * @param roomOfReplicas returns how much data the replicas of a node with this limit can hold
  * @throws CacheError BAD_SETTING if the limit leaves no room for data
  */
-export function bindAutoMemory(settings: ServerSettings, log: Log): void {
+export function bindAutoMemory(
+  settings: ServerSettings,
+  log: Log,
+  roomOfReplicas = (_limitBytes: number, _values: Values): number => Infinity,
+): () => void {
   const plan = (values: Values): string | (() => void) => {
     const isUnchanged = values.maxmemory === settings.values.maxmemory;
     const followsLimit =
@@ -48,11 +53,13 @@ export function bindAutoMemory(settings: ServerSettings, log: Log): void {
     return () => {
       // The same command may have fixed `maxmemory` at the number that it had.
       if (settings.given('maxmemory') !== AUTO_MEMORY) return;
-      settings.derive('maxmemory', bytes);
+      const sharedBytes = Math.min(bytes, roomOfReplicas(limitBytes, values));
+      settings.derive('maxmemory', sharedBytes);
       limitReplicas(settings, limitBytes);
       if (known === null)
         log('warning', 'This process has no memory limit, so maxmemory auto uses half of the machine');
-      log('notice', `maxmemory is ${shown(bytes)}, for a memory limit of ${shown(limitBytes)}`);
+      const later = sharedBytes < bytes ? `. It becomes ${shown(bytes)} when all replicas are upgraded` : '';
+      log('notice', `maxmemory is ${shown(sharedBytes)}, for a memory limit of ${shown(limitBytes)}${later}`);
     };
   };
   const apply = plan(settings.values);
@@ -62,6 +69,10 @@ export function bindAutoMemory(settings: ServerSettings, log: Log): void {
   settings.guard('memory-limit', (bytes) =>
     bytes === 0 && settings.values['memory-limit'] !== 0 ? 'removing the limit needs a restart' : null,
   );
+  return () => {
+    const again = plan({ ...settings.values, maxmemory: AUTO_MEMORY });
+    if (typeof again !== 'string') again();
+  };
 }
 
 /** Logs a warning if `maxmemory` does not fit into the limit of the process, now and after each change. */

@@ -2,7 +2,8 @@
  * Turns the record of a cluster into what an agent needs to run one of its nodes.
  */
 import { loginDirectivesOf, PROXY_DEFAULTS, SERVER_DEFAULTS, type NodeKind, type NodeSpec } from '../../agent';
-import { MIB, parseMemory } from '../../../base';
+import { MIB, nodeBytesFor } from '../../../base';
+import { bytesOf } from '../../../parts/views';
 import { nodeTlsOf } from '../certificates/issuing';
 import { tellsAddresses } from './directives';
 import { metricsPortOf, peerPortOf } from './ports';
@@ -17,17 +18,21 @@ import {
 
 /** An empty daemon has 80 to 100 MB. */
 const PROCESS_BYTES = 128 * MIB;
-/** `maxmemory` limits the data; buffers and gaps come on top. */
-const DATA_FACTOR = 1.3;
 /** The default of `mirror-queue-bytes`, and as much again for large values. */
 const MIRROR_QUEUES_BYTES = 128 * MIB;
 
 /** The memory that a node counts for on its host. */
-export function chargeOf({ maxmemory, 'proxy-settings': ofProxies, workers }: ClusterSpec, kind: NodeKind): number {
-  if (kind === 'server') return PROCESS_BYTES + Math.ceil(DATA_FACTOR * maxmemory);
+export function chargeOf(
+  { maxmemory, 'proxy-settings': ofProxies, settings, workers }: ClusterSpec,
+  kind: NodeKind,
+): number {
+  if (kind === 'server') {
+    const given = { ...SERVER_DEFAULTS, ...settings };
+    return nodeBytesFor(maxmemory, { ...given, 'repl-backlog-size': bytesOf(given['repl-backlog-size']) });
+  }
   if (kind === 'mirror') return PROCESS_BYTES + MIRROR_QUEUES_BYTES;
   if (kind !== 'proxy') return PROCESS_BYTES;
-  const cacheBytes = Number(parseMemory(ofProxies?.['local-cache-bytes'] ?? '0') ?? 0);
+  const cacheBytes = bytesOf(ofProxies?.['local-cache-bytes'] ?? '0');
   return PROCESS_BYTES * (1 + workers) + cacheBytes * Math.max(1, workers);
 }
 

@@ -107,7 +107,7 @@ test('oversized: after 14 days below 40 %, with a size that the data fill to 70 
   ]);
   const [waste] = clusterOn(14, at(70)).waste;
   expect(waste.suggestedMaxmemory).toBe(100 * MIB);
-  expect(waste.savedBytes / MIB).toBeCloseTo(4 * 1.3 * 156);
+  expect(waste.savedBytes / MIB).toBeCloseTo(723, 0);
   expect(clusterOn(14, at(1)).waste[0].suggestedMaxmemory).toBe(64 * MIB);
   expect(verdictOn(14, (day, group) => holding(day > 13.95 ? 200 : 1, group))).toBe('');
   expect(verdictOn(14, (day, group) => holding(day < 2 ? 200 : 1, group))).toBe('');

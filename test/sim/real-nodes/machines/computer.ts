@@ -210,6 +210,7 @@ export class Computer {
       directPorts: { 'direct-port': 6383 },
       portNotes: [],
       proxyBytes: 0,
+      spareBytes: 0,
       cores: 1,
       tlsNames: [],
       weakness: null,
