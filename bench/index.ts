@@ -28,6 +28,7 @@ import { benchSharedCosts } from './shared-costs';
 import { benchLimits } from './limits';
 import { benchMemory } from './memory';
 import { benchAutoCompression } from './auto-compression';
+import { benchKinds } from './kinds';
 import { benchCodec, benchCompression } from './compression';
 import { benchMisses } from './misses';
 import { benchModules } from './modules';
@@ -86,6 +87,7 @@ Questions
   compression  what value-compression saves and costs, beside Valkey
   codec        the same for many kinds of value, beside the release in SLOTCACHE_LAST_RELEASE
   auto         the same for its default: memory at the first OOM, and CPU where it cannot gain
+  kinds        how much fits of pages, sessions, queues and other kinds of data, beside Valkey
   misses       misses at equal memory, by policy of eviction: cache-server and its peers; the estimates of hits
   reclaim      memory that stays after data or replies were freed: cache-server and redis-server
   expiry       CPU of active expiry, and the expired keys that stay: cache-server, Redis and Valkey
@@ -154,7 +156,7 @@ Environment
   SLOTCACHE_PEERS  a directory with redis-VERSION/bin/redis-server and valkey-VERSION/bin/valkey-server;
                    the benches measure the newest of each
   SLOTCACHE_JSON_MODULE, SLOTCACHE_BLOOM_MODULE  for modules: the shared libraries of valkey-json and RedisBloom
-  SLOTCACHE_TEST_DATA  for misses, compression, auto and documents: a directory with traces/*.trace.gz and values/*.lines.gz
+  SLOTCACHE_TEST_DATA  for misses, compression, auto, kinds and documents: a directory with traces/*.trace.gz and values/*.lines.gz
 `;
 
 type Bench = (options: Options) => Promise<Report>;
@@ -191,6 +193,7 @@ const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['compression', benchCompression],
   ['codec', benchCodec],
   ['auto', benchAutoCompression],
+  ['kinds', benchKinds],
   ['reclaim', benchReclaim],
   ['expiry', benchExpiry],
   ['collections', benchCollections],

@@ -74,7 +74,7 @@ const MEDIUM: Readonly<Record<string, string>> = {
   'sim/real-nodes/moves': 'mutants simulation',
   'sim/real-nodes/system': 'mutants system',
   storage: 'chain database eviction hash hash-expiries key-index ordered-tree strings',
-  'storage/compression': 'auto policy',
+  'storage/compression': 'auto parts policy',
   'storage/jobs': 'threads',
   'storage/rdb': 'divided-values feed loader loader-fuzz',
   'storage/snapshot': 'command-format file frozen-stream long-values pending-entries walk',

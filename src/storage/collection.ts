@@ -13,15 +13,18 @@
  */
 import { Bytes } from '../base';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './memory/arena';
+import { VALUE_BYTES_MIN, type Recoder } from './compression/parts';
 import type { Database } from './database';
 import type { Keyspace } from './keyspace';
 import { Listpack, LISTPACK_EMPTY_BYTES } from './structures/listpack';
 import type { ReclaimJob } from './memory/reclaimer';
 import { ENCODING_LISTPACK, NO_EXPIRY, ROOT_BYTES, type Records } from './memory/records';
+import type { MemberRecoding } from './structures/member-recoding';
 import type { KeyedCommand } from './tables/lookahead';
 
 /** No lookup has this number. */
 const NO_LOOKUP = -1;
+const FEW_MEMBERS = 128;
 
 /**
  * The base class of hashes, lists, sets, sorted sets and streams. Such an object is a cursor: `open` points it at one
@@ -38,6 +41,8 @@ export abstract class Collection {
   protected root: Address = 0;
   /** The listpack of a packed collection, after `unpack`. */
   protected readonly listpack = new Listpack();
+  /** @internal It is set if the root begins with a table whose members may be compressed. */
+  protected recoding: MemberRecoding | null = null;
   private readonly valueView = new Bytes();
   readonly keyView = new Bytes();
   /** The number of the lookup that found `record`. */
@@ -83,6 +88,35 @@ export abstract class Collection {
    */
   relocate(_position: number): number {
     return Infinity;
+  }
+
+  /** @internal Offers a few parts of a large collection to a recoder. Positions are as for `relocate`. */
+  recode(position: number, recoder: Recoder): number {
+    return this.recoding?.step(this.words, this.at, position, recoder) ?? Infinity;
+  }
+
+  /** @internal Offers the part with a number that was reported by `partWritten`. It may be gone. */
+  recodePart(part: number, recoder: Recoder): void {
+    this.recoding?.recodePart(this.words, this.at, part, recoder);
+  }
+
+  /** @internal Whether all of a large collection may stay plain while its key is hot. */
+  get hasFewParts(): boolean {
+    return this.recoding !== null && this.recoding.count(this.words, this.at) <= FEW_MEMBERS;
+  }
+
+  /** @internal See `PartListener`. */
+  partWritten(part: number, bytes: number): void {
+    const { compression } = this.keyspace;
+    // The parts of a new root are found when its record is written.
+    if (!compression.isListening || bytes < VALUE_BYTES_MIN || this.root === 0) return;
+    this.lookUpAgain();
+    compression.addedPart(this.database, part, bytes);
+  }
+
+  /** @internal */
+  partMissed(bytes: number): void {
+    this.keyspace.compression.missed(bytes);
   }
 
   /** Removes the key and all its elements. */

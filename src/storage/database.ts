@@ -59,6 +59,8 @@ export class Database {
   slot = 0;
   /** @internal */
   hash = 0;
+  /** @internal The key that the draft of an internal database will have. Without it, a draft is not compressed. */
+  heir: { readonly database: Database; readonly key: Bytes } | null = null;
 
   constructor(
     private readonly keyspace: Keyspace,
@@ -210,7 +212,7 @@ export class Database {
     this.findAt(slot, hash, record);
     this.keys.replaceFound(made);
     this.keyspace.ledger?.replaced(this, record, made);
-    this.records.free(record);
+    this.free(record);
     this.probe?.resized(this, made);
   }
 
@@ -398,6 +400,7 @@ export class Database {
 
   private noteChange(record: Address): void {
     this.keyspace.ledger?.changing(this, record);
+    this.records.compressed.changing(record);
     // Under other policies than LRM, the lookup has stamped the key.
     if (this.keyspace.eviction.timesChanges) this.records.setAccess(record, this.keyspace.accessClock);
   }
@@ -447,8 +450,8 @@ export class Database {
     this.evictFound(this.findAt(slot, hash, record), record);
   }
 
-  /** Looks up the key of a record, and returns it. */
-  private findAt(slot: number, hash: number, record: Address): Bytes {
+  /** @internal Looks up the key of a record, and returns it. */
+  findAt(slot: number, hash: number, record: Address): Bytes {
     const key = this.records.key(record, this.foundKey);
     this.lookups++;
     this.slot = slot;

@@ -108,7 +108,7 @@ export class Eviction {
     return (
       dataBytes +
       // Dictionaries count only as far as they have saved memory, so an attempt to compress displaces no key.
-      Math.min(compression.converter.memoryBytes, records.compressed.savedBytes) +
+      Math.min(compression.converter.learners.memoryBytes, records.compressed.savedBytes) +
       (this.s3fifo?.usedBytes ?? 0) +
       (this.expiringKeys?.usedBytes ?? 0)
     );

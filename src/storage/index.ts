@@ -21,7 +21,7 @@ export { AofLoader } from './aof/loader';
 export { readAofTail } from './aof/tail';
 export { AofWriter } from './aof/writer';
 export { Collection } from './collection';
-export { VALUE_BYTES_MAX as COMPRESSED_BYTES_MAX } from './compression/codec';
+export { AMPLE_SHARE, isCompressing } from './compression/policy';
 export { COMPRESSED_FIELD } from './compression/compression';
 export { Database } from './database';
 export { Digests } from './digest';
@@ -52,7 +52,9 @@ export {
   NO_EXPIRY,
   Records,
   ROOT_BYTES,
+  ENCODING_HASHTABLE,
   TYPE_HASH,
+  WIDE_HASH_BYTES_MAX,
   TYPE_LIST,
   TYPE_SET,
   TYPE_SORTED_SET,

@@ -249,7 +249,7 @@ export class Keyspace {
     if (database.index !== INTERNAL_DATABASE) this.observer?.emptying(database, isAlone);
     const { keys, size } = database;
     database.reset();
-    this.compression.converter.forget(keys);
+    this.compression.converter.learners.forget(keys);
     if (size === 0) return;
     const job = this.reclaimTables(keys);
     if (!this.walks.isAny) this.reclaimer.addValues(job, size);
@@ -298,7 +298,10 @@ export class Keyspace {
   discardRoot(type: number, root: Address, bytes = 0): void {
     const freeing = this.types.cursor(type).reclaimJob(root);
     const job = this.ledger?.crediting(freeing, bytes) ?? freeing;
-    if (!this.walks.isAny || !this.walks.retain(root, job, bytes)) this.reclaimer.addValues(job, 1);
+    // The estimate is a plain size.
+    const isRetained =
+      this.walks.isAny && this.walks.retain(root, job, Math.round(bytes * this.compression.storedShare));
+    if (!isRetained) this.reclaimer.addValues(job, 1);
   }
 
   /**

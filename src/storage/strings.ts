@@ -87,7 +87,7 @@ export class Strings {
 
   /** Appends to the string of a record that was just found. Returns the new length in bytes. */
   append(database: Database, record: Address, tail: Bytes): number {
-    const length = this.keyspace.records.value(record, this.value).length;
+    const length = this.keyspace.records.valueLength(record);
     this.writeRange(database, record, length, tail);
     return length + tail.length;
   }
@@ -98,7 +98,7 @@ export class Strings {
    */
   writeRange(database: Database, record: Address, offset: number, bytes: Bytes): number {
     const { records } = this.keyspace;
-    const oldLength = records.value(record, this.value).length;
+    const oldLength = records.valueLength(record);
     const length = Math.max(oldLength, offset + bytes.length);
     const value = this.resize(database, record, length, offset, offset + bytes.length);
     if (offset > oldLength) value.buffer.fill(0, value.start + oldLength, value.start + offset);

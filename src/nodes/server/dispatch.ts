@@ -408,7 +408,7 @@ export class Dispatch {
           node.heldTakes.close(session, repliesBefore, node.changes - changesBefore);
       }
     }
-    if (this.compression.isBehind) this.compression.catchUp();
+    if (this.compression.isListening) this.compression.afterCommand();
   }
 
   private runBrief(session: Session, spec: CommandSpec, handler: NodeHandler, args: ReceivedCommand): void {

@@ -3,6 +3,7 @@
  */
 export { ADMIN_USER, Users } from './users';
 export { User } from './user';
+export { KeyScopes } from './key-scopes';
 export { AccessControl } from './access-control';
 export { audienceOf } from './key-events';
 export { aclHandlers } from './handlers';

@@ -20,6 +20,7 @@ import {
   type CommandSpec,
 } from '../../commands';
 import { BAD_SYNTAX, CommandRules, isOneWord } from './command-rules';
+import { isPrefixPattern } from './key-scopes';
 
 /** What is not allowed, and the position of that argument. */
 export interface Denial {
@@ -71,7 +72,7 @@ class Pattern {
     readonly access = READ_WRITE,
   ) {
     this.bytes = ascii(text);
-    this.isPrefix = text.endsWith('*') && !text.includes('\\') && !isGlob(this.bytes.subarray(0, -1));
+    this.isPrefix = isPrefixPattern(text);
   }
 
   matches(buffer: Uint8Array, start: number, end: number): boolean {
@@ -143,8 +144,8 @@ export class Selector {
     return this.covers(EMPTY_BUFFER, READ);
   }
 
-  get hasKeyPatterns(): boolean {
-    return (this.keys?.all.length ?? 0) > 0;
+  get keyPatterns(): string[] {
+    return this.keys?.all.map(({ text }) => text) ?? [];
   }
 
   /** Whether it has this access to all keys with the prefix. With 0, any access is enough. */

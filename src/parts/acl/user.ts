@@ -102,10 +102,11 @@ export class User {
     return this.selectors.some((selector) => selector.mayReadAllKeys && selector.denialOf(spec, args) === null);
   }
 
-  /** Whether it can use some keys, and must not read others. */
-  get isConfined(): boolean {
+  /** The patterns of its keys, if it must not read others. */
+  get confiningPatterns(): string[] {
     const { isEnabled, selectors } = this;
-    return isEnabled && selectors.some((each) => each.hasKeyPatterns) && !selectors.some((each) => each.mayReadAllKeys);
+    const isConfined = isEnabled && !selectors.some((each) => each.mayReadAllKeys);
+    return isConfined ? selectors.flatMap((each) => each.keyPatterns) : [];
   }
 
   /** Whether the user may learn the name of this key, from KEYS, SCAN, an event or an invalidation. */

@@ -46,6 +46,8 @@ export class Users {
   private shared = new NameMap<string, User>();
   /** Whether shared users may log in at all ports, and not only at the direct ones. */
   sharesAllPorts = false;
+  /** It grows with each change of a user. */
+  revision = 0;
 
   constructor(private readonly node: AclHost) {
     const { settings } = node;
@@ -88,10 +90,6 @@ export class Users {
 
   get all(): User[] {
     return [...this.byName.keys()].sort().map((name) => this.byName.get(name)!);
-  }
-
-  get isAnyConfined(): boolean {
-    return [...this.byName.values()].some(({ isConfined }) => isConfined);
   }
 
   get(name: string): User | undefined {
@@ -254,6 +252,7 @@ export class Users {
 
   /** Closes the clients whose user is gone, or who have a subscription that is no longer allowed. */
   private reviewSessions(caller: AclSession | null): void {
+    this.revision++;
     for (const session of this.node.sessions.values()) {
       const { subscriptions, user } = session;
       session.blocked?.checkRules?.();

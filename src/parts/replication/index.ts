@@ -36,6 +36,7 @@ export {
   RELEASES,
   BUDGET_LEVEL,
   CODEC_LEVEL,
+  FORMER_CODEC_LEVEL,
   STREAM_LEVEL,
   type Release,
 } from './releases';

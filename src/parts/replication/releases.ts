@@ -77,7 +77,9 @@ const QUESTIONS = [...PROBES.map(([command]) => command), 'BF.LOADCHUNK', 'JSON.
 /** The capability which says that a replica has JSON, Bloom filters and the commands of Redis 8.10. */
 export const STREAM_LEVEL = 'slotcache-stream-2';
 /** The capability of a replica whose compressed values are as small as those of this release. */
-export const CODEC_LEVEL = 'slotcache-codec-2';
+export const CODEC_LEVEL = 'slotcache-codec-3';
+/** A master of 0.6.0 stops compressing unless its replicas name this one too. */
+export const FORMER_CODEC_LEVEL = 'slotcache-codec-2';
 /** The capability of a replica that finds as much room for data in a memory limit as this release. */
 export const BUDGET_LEVEL = 'slotcache-budget-2';
 /** What our replicas send as REPLCONF VERSION. Valkey 9 sends no fields with expiries to an older version. */

@@ -22,6 +22,10 @@ export const FINDING_KINDS = {
   'saves-fail': ['data node', 'Its last save or rewrite has failed.'],
   'memory-low': ['data node', 'It uses 90 % of `maxmemory`, and can evict nothing.'],
   'memory-full': ['data node', 'It is at `maxmemory`, can evict nothing, and refuses writes.'],
+  'compression-limited': [
+    'data node',
+    'Its memory is three quarters full, and something keeps it from compressing more.',
+  ],
   'memory-short': ['data node', 'Its process has been at `memory-limit` for seconds.'],
   waiting: ['data node', 'It wants to join the cluster, but cannot.'],
   'no-link': ['replica', 'It gets no writes from its master.'],

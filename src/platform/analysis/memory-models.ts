@@ -8,6 +8,7 @@ import {
   blockBytes,
   DEFAULT_LIMITS,
   ENCODING_EMBSTR,
+  ENCODING_HASHTABLE,
   ENCODING_INT,
   ENCODING_LISTPACK,
   ENCODING_QUICKLIST,
@@ -15,7 +16,9 @@ import {
   Records,
   ROOT_BYTES,
   TABLE_ENTRY_BYTES,
+  TYPE_HASH,
   TYPE_STRING,
+  WIDE_HASH_BYTES_MAX,
 } from '../../storage';
 import { allocated, DICT_ENTRY_BYTES, OBJECT_BYTES, sdsBytes } from '../../values';
 import type { MemoryModelName } from './results';
@@ -41,7 +44,8 @@ const SLOTCACHE: MemoryModel = {
     if (listpack === null) return;
     const name = listpack.strings === 2 ? entry.previousLength : 0;
     const isPackable = Math.max(name, entry.length) <= DEFAULT_LIMITS['hash-max-listpack-value'];
-    entry.packedBytes += isPackable ? name + entry.length + 2 * listpack.entries : Infinity;
+    entry.packedBytes += name + entry.length + 2 * listpack.entries;
+    entry.hasLongPart ||= !isPackable;
   },
   estimate(entry, version) {
     let inRecord = entry.length;
@@ -49,6 +53,8 @@ const SLOTCACHE: MemoryModel = {
     entry.encoding = encodingOf(entry, true);
     if (wasPacked(entry, version)) {
       entry.encoding = ENCODING_LISTPACK;
+      inRecord = EMPTY_LISTPACK_BYTES + entry.packedBytes;
+    } else if (isWide(entry)) {
       inRecord = EMPTY_LISTPACK_BYTES + entry.packedBytes;
     } else if (entry.type.tag !== TYPE_STRING && !isPacked(entry)) {
       inRecord = ROOT_BYTES;
@@ -60,10 +66,16 @@ const SLOTCACHE: MemoryModel = {
 };
 
 /** Whether cache-server had the value in a listpack, although this version of the format has it element by element. */
-function wasPacked({ elements, form, packedBytes, type }: Entry, version: number): boolean {
+function wasPacked({ elements, form, hasLongPart, type }: Entry, version: number): boolean {
   const { listpack } = type.estimates;
-  if (listpack === null || form.packing !== undefined || packedBytes === Infinity) return false;
+  if (listpack === null || form.packing !== undefined || hasLongPart) return false;
   return version < listpack.since && elements <= listpack.elementsMax;
+}
+
+/** Whether it is a hash that only passes for a table. */
+function isWide({ elements, form, hasLongPart, packedBytes, type }: Entry): boolean {
+  const isFew = elements <= DEFAULT_LIMITS['hash-max-listpack-entries'] && packedBytes <= WIDE_HASH_BYTES_MAX;
+  return type.tag === TYPE_HASH && form.encoding === ENCODING_HASHTABLE && hasLongPart && isFew;
 }
 
 const REDIS: MemoryModel = {

@@ -27,6 +27,7 @@ export class Entry extends rdb.ValueSizes {
   /** The memory model sets the rest: the estimate for the parts so far, and their size if they were one listpack. */
   partBytes = 0;
   packedBytes = 0;
+  hasLongPart = false;
   bytes = 0;
 }
 
@@ -153,6 +154,7 @@ export class Scanner {
       return true;
     }
     entry.elements = entry.parts = entry.packedBytes = 0;
+    entry.hasLongPart = false;
     entry.groups = entry.consumers = entry.pending = entry.pendingTimes = this.lastNumber = 0;
     this.layout = this.layouts[opcode];
     this.part = 1;

@@ -6,7 +6,7 @@
  * becomes the *open* one, and gets the growth of the arena that records do not explain, until `settle` is called. That must
  * happen before and after each command, and after other work that changes keys.
  *
- * A compressed value counts with its plain size. Its stored size depends on the node, the moment and the values of others.
+ * A compressed value or part counts with its plain size. Its stored size depends on the node, the moment and the values of others.
  *
  * Keys that were there before their account are added by a census.
  */
@@ -75,7 +75,7 @@ export class Ledger {
 
   /** What the running command has allocated for large collections and for drafts. */
   get unsettledBytes(): number {
-    return this.keyspace.arena.usedBytes - this.explainedBytes;
+    return this.arenaBytes - this.explainedBytes;
   }
 
   /** Must be called before a command stores what may be far longer than the command itself. @throws LimitReached */
@@ -87,7 +87,7 @@ export class Ledger {
   settle(): void {
     if (this.open !== null) this.charge(this.open, 0, this.unsettledBytes, this.isOpenCounted, this.isOpenHidden);
     this.open = null;
-    this.explainedBytes = this.keyspace.arena.usedBytes;
+    this.explainedBytes = this.arenaBytes;
   }
 
   // ── reports of a database, about the key that it has looked up last ──────────────────────────────────────────
@@ -135,7 +135,6 @@ export class Ledger {
   crediting(job: ReclaimJob, retainedBytes: number): ReclaimJob {
     const { isOpenCounted, isOpenHidden, open } = this;
     if (open === null) return job;
-    const { arena } = this.keyspace;
     const { generation } = open;
     // A census that has counted the value must lose it too, also after its result has become the totals.
     const recount = isOpenCounted ? open.recount : null;
@@ -144,9 +143,9 @@ export class Ledger {
     this.charge(open, 0, -advanceBytes, isOpenCounted, isOpenHidden);
     if (isPending) open.pendingFrees++;
     return (isTimeUp) => {
-      const before = arena.usedBytes;
+      const before = this.arenaBytes;
       const isDone = job(isTimeUp);
-      const freedBytes = before - arena.usedBytes;
+      const freedBytes = before - this.arenaBytes;
       const coveredBytes = isDone ? advanceBytes : Math.min(advanceBytes, freedBytes);
       advanceBytes -= coveredBytes;
       this.explainedBytes -= freedBytes;
@@ -197,6 +196,11 @@ export class Ledger {
       account.changedIn = this.round;
       this.census.request(account);
     }
+  }
+
+  private get arenaBytes(): number {
+    const { arena } = this.keyspace;
+    return arena.usedBytes + arena.compressed.partSavedBytes;
   }
 
   private bytesOf(record: Address): number {

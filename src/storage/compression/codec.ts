@@ -1,7 +1,7 @@
 /**
  * The codec of compressed values: learned phrases (vocabulary.ts) and LZ77 matches, written with a prefix code.
  *
- * A value is a stream of bits. It begins with the number of its code, and the symbols follow. Most symbols are phrases, and
+ * After its header (compressed-values.ts), a value is a stream of bits. It begins with the number of its code, and the symbols follow. Most symbols are phrases, and
  * reading one takes a look into a table and a copy. A *match* repeats text that is too rare to be a phrase:
  *
  *   symbol   whether the text is in the value itself or in the samples of the dictionary, and how many bits its length has
@@ -20,6 +20,7 @@ import { matchLength, OWN_MATCHES, SAMPLE_MATCHES, SPARE_BYTES } from './vocabul
 
 /** A longer value would take more than about a millisecond. */
 export const VALUE_BYTES_MAX = 32 * 1024;
+const HEADER_BYTES = 4;
 const CODE_NUMBER_BITS = 3;
 const MATCH_MIN = 8;
 /** The choice of a match assumes these costs. With the true ones, a symbol that is rare so far could never become frequent. */
@@ -33,7 +34,7 @@ const phrases = new Uint16Array(VALUE_BYTES_MAX);
 /** What is to be written, up to 24 bits each: the bits << 5 | their number. There is at most one field for each byte. */
 const fields = new Int32Array(1 + VALUE_BYTES_MAX);
 /** At worst, each byte is an escaped symbol. */
-const OUTPUT_BYTES = (VALUE_BYTES_MAX * 2 * SYMBOL_BITS) / 8 + SPARE_BYTES;
+const OUTPUT_BYTES = (VALUE_BYTES_MAX * 2 * SYMBOL_BITS) / 8 + SPARE_BYTES + HEADER_BYTES;
 const output = widen(new Uint8Array(OUTPUT_BYTES));
 const outputWords = wordsOf(output)!;
 /** The last position of eight bytes in the value. An entry of an earlier value is harmless, because matches are compared. */
@@ -91,23 +92,26 @@ export function compress(value: Bytes, dictionary: Dictionary): Bytes {
   }
   const bytes = pack(fieldCount);
   vocabulary.learn(phrases, count, bytes);
-  return result.set(output, OUTPUT_BYTES - bytes, OUTPUT_BYTES);
+  const start = OUTPUT_BYTES - bytes - HEADER_BYTES;
+  outputWords.setInt32(start, dictionary.id | (end << 16), true);
+  return result.set(output, start, OUTPUT_BYTES);
 }
 
 /**
- * Writes the `length` bytes of a value to the start of `target`, which must have SPARE_BYTES more. The compressed value
- * ends at `end`, and at least three bytes must precede it.
+ * Writes the `length` bytes of a value to `target` from `first` on, where there must be SPARE_BYTES more. The compressed
+ * value ends at `end`.
  */
 export function decompress(
   source: DataView,
   end: number,
   dictionary: Dictionary,
   target: DataView,
+  first: number,
   length: number,
 ): void {
   const { decodings, starts, words } = dictionary.vocabulary;
   const decoding = decodings[read(source, end, 0, CODE_NUMBER_BITS)];
-  for (let at = CODE_NUMBER_BITS, out = 0; out < length;) {
+  for (let at = CODE_NUMBER_BITS, out = first, last = first + length; out < last;) {
     const entry = decoding[read(source, end, at, SYMBOL_BITS)];
     let symbol = entry >> 4;
     at += entry & 15;
@@ -122,13 +126,13 @@ export function decompress(
       if (count > 8) copyWords(words, from + 8, target, out + 8, count - 8);
     } else {
       const lengthBits = symbol & 15;
-      const sourceBits = symbol < SAMPLE_MATCHES ? 32 - Math.clz32(out) : SAMPLE_BITS;
+      const sourceBits = symbol < SAMPLE_MATCHES ? 32 - Math.clz32(out - first) : SAMPLE_BITS;
       count = (1 << lengthBits) + read(source, end, at, lengthBits);
       from = read(source, end, at + lengthBits, sourceBits);
       at += lengthBits + sourceBits;
       if (symbol >= SAMPLE_MATCHES) copyWords(dictionary.words, from, target, out, count);
-      else if (out - from >= 8) copyWords(target, from, target, out, count);
-      else for (let i = 0; i < count; i++) target.setUint8(out + i, target.getUint8(from + i));
+      else if (out - first - from >= 8) copyWords(target, first + from, target, out, count);
+      else for (let i = 0; i < count; i++) target.setUint8(out + i, target.getUint8(first + from + i));
     }
     out += count;
   }

@@ -8,10 +8,10 @@
 import { Bytes, KIB, MIB, MINUTE_MS, Random, sum } from '../../base';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
-import { compress } from './codec';
-import { CompressedValues, HEADER_BYTES } from './compressed-values';
-import { STORED_SHARE_MAX } from './converter';
+import { compress, VALUE_BYTES_MAX } from './codec';
+import { CompressedValues } from './compressed-values';
 import { Learner } from './learner';
+import { STORED_SHARE_MAX } from './parts';
 
 /** A sample takes about 20 ms of CPU, in steps of so many bytes. Each key counts with at least KEY_BYTES. */
 const SAMPLE_BYTES_MAX = MIB;
@@ -72,7 +72,10 @@ export class DensityProbe {
         sampledKeys++;
         if (!compression.converter.isEligible(record)) continue;
         if (!learners.has(database)) learners.set(database, new Learner(values));
-        savedBytes += savingOf(records.value(record, value), learners.get(database)!);
+        // The beginning of a long value stands for all of it.
+        const length = records.valueLength(record);
+        records.valueRange(record, 0, Math.min(length, VALUE_BYTES_MAX), value);
+        savedBytes += (savingOf(value, learners.get(database)!) * length) / value.length;
         bytes += value.length;
       }
       yield;
@@ -86,7 +89,7 @@ export class DensityProbe {
 function savingOf(value: Bytes, learner: Learner): number {
   const dictionary = learner.choose(value);
   if (dictionary === null) return 0;
-  const length = HEADER_BYTES + compress(value, dictionary).length;
+  const length = compress(value, dictionary).length;
   learner.judge(value, length);
   if (length > value.length * STORED_SHARE_MAX) return 0;
   dictionary.heldBytes += value.length;

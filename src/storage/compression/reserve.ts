@@ -9,9 +9,8 @@
  */
 import { KIB } from '../../base';
 import type { Keyspace } from '../keyspace';
+import { AMPLE_SHARE } from './policy';
 
-/** Memory is ample below this share of the limit. The rest is for the rounding of blocks, and for gaps. */
-export const AMPLE_SHARE = 0.75;
 /**
  * The reserve has these shares of the compressed values and of the dictionaries, and room for one more dictionary. Real JSON
  * took up to 5 % more after a load, and many kinds of document had about a quarter more dictionaries (measured).
@@ -63,7 +62,7 @@ export class Reserve {
     const { compression, records } = this.keyspace;
     const { savedBytes, storedBytes } = records.compressed;
     if (savedBytes === 0) return 0;
-    const { memoryBytes } = compression.converter;
+    const { memoryBytes } = compression.converter.learners;
     const wantedBytes = storedBytes * STORED_SHARE + memoryBytes * DICTIONARIES_SHARE + DICTIONARY_BYTES;
     const gainedBytes = savedBytes - memoryBytes;
     return Math.max(0, Math.floor(Math.min(wantedBytes, gainedBytes, takenBytes - this.limitBytes * AMPLE_SHARE)));

@@ -25,6 +25,7 @@
  * `usedBytes` is the sum of the class sizes of all allocated blocks.
  */
 import { AddressesExhausted, BufferPool, CacheError, copyBytes, MemoryLimitReached, widen } from '../../base';
+import { CompressedValues } from '../compression/compressed-values';
 import type { ReclaimJob } from './reclaimer';
 
 /** Low bits of an address that count units inside a segment: 2^19 units of 8 bytes = 4 MiB. */
@@ -81,6 +82,9 @@ export class Arena {
 
   /** @internal Tests lower this, because they cannot fill 32 GiB. */
   segmentsMax = SEGMENTS_MAX;
+
+  /** @internal What is compressed in the blocks. */
+  readonly compressed = new CompressedValues();
 
   /** Where segments come from. Data live long, so they have slabs of their own. */
   readonly pool = new BufferPool();
@@ -269,6 +273,7 @@ export class Arena {
       (moved & SEGMENT_MASK) << 3,
     );
     this.free(address, bytes);
+    this.compressed.moved(address, moved);
     return moved;
   }
 

@@ -157,15 +157,14 @@ export class Compactor {
 
   /** Moves the records of a page, until that was much work. Returns whether none is left. */
   private moveRecords(database: Database, page: Address): boolean {
-    const { arena, records } = this.keyspace;
+    const { arena, records, walks } = this.keyspace;
     const { pages } = database.keys;
     for (let place = 0, movedBytes = 0; place < pages.capacity(page); place++) {
       const record = pages.at(page, place);
-      if (!arena.isEvacuated(record)) continue;
+      if (!arena.isEvacuated(record) || walks.isFrozen(record)) continue;
       if (movedBytes >= STEP_BYTES) return false;
       const bytes = records.sizeOf(record);
       pages.setAt(page, place, arena.relocate(record, bytes));
-      records.compressed.forgetReads();
       movedBytes += bytes;
       this.movedKeys++;
     }

@@ -1,9 +1,14 @@
 /**
  * Lengths inside blocks: one byte below 254, else the byte 254 and a 32-bit number. Most keys, fields and values
- * are short.
+ * are short. In a member, the four highest bits of that number say that the bytes are compressed.
  */
+import { readInt32 } from '../../base';
+
 export const SHORT_LENGTH_MAX = 253;
 const LONG_LENGTH_MARK = 254;
+export const LONG_LENGTH_BYTES = 5;
+const COMPRESSED_FLAGS = 0xf0;
+export const COMPRESSED_LENGTH_MAX = 0x0fffffff;
 
 /** Writes a length at byte `at`; returns the position after it. */
 export function writeLength(u8: Uint8Array, at: number, length: number): number {
@@ -11,6 +16,24 @@ export function writeLength(u8: Uint8Array, at: number, length: number): number 
     u8[at] = length;
     return at + 1;
   }
+  return writeLongLength(u8, at, length);
+}
+
+export function writeCompressedLength(u8: Uint8Array, at: number, length: number): number {
+  return writeLongLength(u8, at, length | (COMPRESSED_FLAGS << 24));
+}
+
+export function isCompressedAt(u8: Uint8Array, at: number): boolean {
+  return u8[at] > SHORT_LENGTH_MAX && u8[at + 4] >= COMPRESSED_FLAGS;
+}
+
+/** Like `readLength`, for bytes that may be compressed. */
+export function readStoredLength(u8: Uint8Array, at: number): number {
+  if (!isCompressedAt(u8, at)) return readLength(u8, at);
+  return readInt32(u8, at + 1) & COMPRESSED_LENGTH_MAX;
+}
+
+function writeLongLength(u8: Uint8Array, at: number, length: number): number {
   u8[at] = LONG_LENGTH_MARK;
   u8[at + 1] = length;
   u8[at + 2] = length >>> 8;

@@ -11,95 +11,41 @@
  * OBJECT ENCODING returns. Records of large values reserve space for an expiry from the start, so that EXPIRE
  * never copies megabytes.
  *
- * Three bits hold only the six native types of Redis. For the types after them, the modules, the two fields swap their
- * jobs: the first says whether the value is in the record (6) or has a root (7), and the second counts the types.
- *
- * A raw string and a hash in a listpack have *forms* for compression, which are three further values of the encoding field.
- * `encoding` and `value` answer as if the record were plain.
+ * A raw string, a listpack and a small JSON document have *forms* for compression. `encoding` and `value` answer as if the
+ * record were plain. record-kinds.ts says how type, encoding and form share their seven bits.
  *
  * The address of a record changes when its size class changes. Only the index may keep an address across a write.
  */
 import { Bytes, copyBytes, sameBytes } from '../../base';
-import { CompressedValues } from '../compression/compressed-values';
+import type { CompressedValues } from '../compression/compressed-values';
 import { sameBlock, SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from './arena';
 import { lengthBytes, lengthBytesAt, readLength, SHORT_LENGTH_MAX, writeLength } from './lengths';
 import { loadBlock } from './prefetch';
+import {
+  COMPRESSED_BITS,
+  ENCODING_HASHTABLE_EX,
+  ENCODING_LISTPACK_EX,
+  ENCODING_RAW,
+  ENCODING_SHIFT,
+  ENCODINGS,
+  FORM_COMPRESSED,
+  FORM_PLAIN,
+  FORMS,
+  HAS_FORMS,
+  isRooted,
+  kindBits,
+  TYPE_MASK,
+  TYPE_STRING,
+  TYPES,
+} from './record-kinds';
 
-/** Value types, in the order of Redis' RDB and TYPE. */
-export const TYPE_STRING = 0;
-export const TYPE_LIST = 1;
-export const TYPE_SET = 2;
-export const TYPE_SORTED_SET = 3;
-export const TYPE_HASH = 4;
-export const TYPE_STREAM = 5;
-export const TYPE_FIRST_MODULE = 6;
-export const TYPES_MAX = TYPE_FIRST_MODULE + 16;
-
-export const ENCODING_RAW = 0;
-export const ENCODING_INT = 1;
-export const ENCODING_EMBSTR = 2;
-export const ENCODING_LISTPACK = 3;
-export const ENCODING_INTSET = 4;
-/**
- * From this encoding on, the value is the address of the collection's root, in 4 bytes: see collection.ts. The only
- * exception is ENCODING_LISTPACK_EX.
- */
-export const ENCODING_QUICKLIST = 5;
-export const ENCODING_HASHTABLE = 6;
-export const ENCODING_SKIPLIST = 7;
-export const ENCODING_STREAM = 8;
-/** The encodings of hashes whose fields may have expiries: a listpack in the record, and a root. */
-export const ENCODING_LISTPACK_EX = 9;
-export const ENCODING_HASHTABLE_EX = 10;
-/** A value of a module has this encoding if it has a root, and otherwise ENCODING_RAW. */
-export const ENCODING_ROOT = 11;
-/** No record has these encodings of older versions of Redis, but the values in their files do. */
-export const ENCODING_ZIPLIST = 12;
-export const ENCODING_ZIPMAP = 13;
-export const ENCODING_LINKED_LIST = 14;
-
-/** Names of the encodings, as OBJECT ENCODING returns them. */
-export const ENCODING_NAMES = [
-  'raw',
-  'int',
-  'embstr',
-  'listpack',
-  'intset',
-  'quicklist',
-  'hashtable',
-  'skiplist',
-  'stream',
-  'listpackex',
-  'hashtable',
-  'raw',
-  'ziplist',
-  'zipmap',
-  'linkedlist',
-] as const;
-
-export const FORM_PLAIN = 0;
-/** The value is plain, and is queued for compression or held as hot. */
-export const FORM_WAITING = 13;
-/** The value is plain, because it was changed in place. */
-export const FORM_EDITED = 14;
-export const FORM_COMPRESSED = 15;
+export * from './record-kinds';
 
 /** Stands for "the key does not expire". */
 export const NO_EXPIRY = 0;
 
-const TYPE_MASK = 0x07;
-const ENCODING_SHIFT = 3;
-const ENCODING_MASK = 0x0f;
-const MODULE_IN_RECORD = 6;
-const MODULE_WITH_ROOT = 7;
 const EXPIRY_FLAG = 0x80;
 const ACCESS_SHIFT = 8;
-/** Strings and hashes are the types without these two bits. */
-const FORMLESS_BITS = 0x03;
-const FORM_BITS = (ENCODING_MASK << ENCODING_SHIFT) | FORMLESS_BITS;
-const COMPRESSED_BITS = FORM_COMPRESSED << ENCODING_SHIFT;
-/** The encoding, by the first byte of a record. */
-const ENCODINGS = Uint8Array.from({ length: 256 }, (_, header) => encodingIn(header));
 
 /** A record whose value has at least this length reserves space for an expiry. */
 const RESERVE_EXPIRY_FROM = 4096;
@@ -111,10 +57,12 @@ export const ROOT_BYTES = 4;
 /** Reads and writes the parts of a record. Use the one of your keyspace, `keyspace.records`. */
 export class Records {
   /** @internal */
-  readonly compressed = new CompressedValues();
+  readonly compressed: CompressedValues;
   private readonly scratch = new Bytes();
 
-  constructor(private readonly arena: Arena) {}
+  constructor(private readonly arena: Arena) {
+    this.compressed = arena.compressed;
+  }
 
   /** Size of a record in bytes. */
   static size(keyLength: number, valueLength: number, expiryAtMs: number): number {
@@ -143,7 +91,8 @@ export class Records {
   }
 
   free(record: Address): void {
-    if (this.isCompressed(record)) this.compressed.countValue(this.stored(record, this.scratch), -1);
+    if (this.isCompressed(record)) this.compressed.countValue(record, this.stored(record, this.scratch), -1);
+    else this.compressed.changing(record);
     this.arena.free(record, this.sizeOf(record));
   }
 
@@ -163,8 +112,7 @@ export class Records {
 
   /** The type of the value, such as `TYPE_STRING` or `TYPE_HASH`. */
   type(record: Address): number {
-    const header = this.header(record);
-    return (header & TYPE_MASK) < MODULE_IN_RECORD ? header & TYPE_MASK : moduleType(header);
+    return TYPES[this.header(record) & 0xff];
   }
 
   encoding(record: Address): number {
@@ -179,24 +127,26 @@ export class Records {
 
   /** @internal */
   hasForms(record: Address): boolean {
-    const header = this.header(record);
-    return (header & FORMLESS_BITS) === 0 && ENCODINGS[header & 0xff] === plainEncoding(header);
+    return HAS_FORMS[this.header(record) & 0xff] === 1;
   }
 
   /** @internal */
   form(record: Address): number {
-    return formIn(this.header(record));
+    return FORMS[this.header(record) & 0xff];
   }
 
   /** @internal Needs `hasForms`. It changes only the header. */
   setForm(record: Address, form: number): void {
-    this.setEncoding(record, form === FORM_PLAIN ? this.encoding(record) : form);
-    if (form === FORM_COMPRESSED) this.compressed.forgetReads();
+    if (form === FORM_PLAIN) return this.setEncoding(record, this.encoding(record));
+    const at = (record & SEGMENT_MASK) << 3;
+    const u8 = this.arena.u8s[record >>> SEGMENT_SHIFT];
+    u8[at] = (u8[at] & (EXPIRY_FLAG | TYPE_MASK)) | (form << ENCODING_SHIFT);
+    if (form === FORM_COMPRESSED) this.compressed.copies.forget(record);
   }
 
   /** @internal */
   isCompressed(record: Address): boolean {
-    return (this.header(record) & FORM_BITS) === COMPRESSED_BITS;
+    return (this.header(record) & COMPRESSED_BITS) === COMPRESSED_BITS;
   }
 
   /** @internal The length of the value, without decompressing it. */
@@ -265,11 +215,18 @@ export class Records {
     return into.set(u8, start, start + readLength(u8, at));
   }
 
-  /** Points `into` at the value's bytes. Those of a compressed value are a copy, which lasts while three others are read. */
+  /** Points `into` at the value's bytes. Those of a compressed value are a copy. */
   value(record: Address, into: Bytes): Bytes {
     this.stored(record, into);
-    const isCompressed = (into.buffer[(record & SEGMENT_MASK) << 3] & FORM_BITS) === COMPRESSED_BITS;
+    const isCompressed = (into.buffer[(record & SEGMENT_MASK) << 3] & COMPRESSED_BITS) === COMPRESSED_BITS;
     return isCompressed ? this.compressed.read(record, into) : into;
+  }
+
+  /** @internal Points `into` at a range of the value. Of a long compressed value, only that is read. */
+  valueRange(record: Address, from: number, to: number, into: Bytes): Bytes {
+    const { buffer, start } = this.stored(record, into);
+    if (from < to && this.isCompressed(record)) return this.compressed.readRange(record, into, from, to);
+    return from < to ? into.set(buffer, start + from, start + to) : into.set(buffer, start, start);
   }
 
   /** @internal Points `into` at the value as it is in the arena. */
@@ -379,34 +336,4 @@ export class Records {
     const start = (record & SEGMENT_MASK) << 3;
     return start + ((u8[start] & EXPIRY_FLAG) !== 0 ? 12 : 4);
   }
-}
-
-/** Whether a value with this encoding is the address of a root. */
-function isRooted(encoding: number): boolean {
-  return encoding >= ENCODING_QUICKLIST && encoding !== ENCODING_LISTPACK_EX;
-}
-
-/** Returns the bits 0–6 of a header. */
-function kindBits(type: number, encoding: number): number {
-  if (type < TYPE_FIRST_MODULE) return type | (encoding << ENCODING_SHIFT);
-  return (isRooted(encoding) ? MODULE_WITH_ROOT : MODULE_IN_RECORD) | ((type - TYPE_FIRST_MODULE) << ENCODING_SHIFT);
-}
-
-function moduleType(header: number): number {
-  return TYPE_FIRST_MODULE + ((header >>> ENCODING_SHIFT) & ENCODING_MASK);
-}
-
-function encodingIn(header: number): number {
-  if ((header & TYPE_MASK) === MODULE_WITH_ROOT) return ENCODING_ROOT;
-  if ((header & TYPE_MASK) === MODULE_IN_RECORD) return ENCODING_RAW;
-  return formIn(header) === FORM_PLAIN ? (header >>> ENCODING_SHIFT) & ENCODING_MASK : plainEncoding(header);
-}
-
-function formIn(header: number): number {
-  const field = (header >>> ENCODING_SHIFT) & ENCODING_MASK;
-  return field >= FORM_WAITING && (header & FORMLESS_BITS) === 0 ? field : FORM_PLAIN;
-}
-
-function plainEncoding(header: number): number {
-  return (header & TYPE_MASK) === TYPE_STRING ? ENCODING_RAW : ENCODING_LISTPACK;
 }

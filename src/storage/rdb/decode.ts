@@ -136,6 +136,7 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
   /** Deletes the draft if it was not moved. */
   discard(): void {
     if (this.isDrafting) this.drafts.delete(KEY);
+    this.drafts.heir = null;
     this.isDrafting = false;
     this.piece.clear();
     this.endPause();
@@ -144,6 +145,7 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
   private pause(steps: Steps): void {
     const { drafts, key, target } = this;
     const record = target === drafts ? 0 : target.peek(key);
+    drafts.heir = target === drafts ? null : { database: target, key: new Bytes(key.copy()) };
     if (record !== 0) drafts.putMoved(KEY, target, key, record);
     this.target = drafts;
     this.key = KEY;
@@ -223,7 +225,12 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
   mustPause({ position }: RdbReader): boolean {
     if (position < this.checkAt) return false;
     this.checkAt = position + BYTES_PER_CLOCK_CHECK;
-    return this.isTimeUp!();
+    return this.shouldPause();
+  }
+
+  /** What is decoded can be compressed only in a pause. */
+  private shouldPause(): boolean {
+    return this.isTimeUp !== null && (this.keyspace.compression.isBehind || this.isTimeUp());
   }
 
   /** @internal Runs work that yields often, and yields only when the decoder must pause. */
@@ -231,7 +238,7 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     for (;;) {
       const step = steps.next();
       if (step.done === true) return step.value;
-      if (this.isTimeUp?.() === true) yield;
+      if (this.shouldPause()) yield;
     }
   }
 

@@ -43,6 +43,7 @@ import { StringBatch } from './string-batch';
 import { parseHeader, refusalOfOpcode, typeIn } from './versions';
 
 /** The clock is checked after this many keys or bytes. */
+const BATCHED_BYTES_MAX = 4096;
 const KEYS_PER_CLOCK_CHECK = 64;
 const BYTES_PER_CLOCK_CHECK = 16 * 1024;
 /** Longer auxiliary names and values are ignored. */
@@ -311,7 +312,8 @@ export class RdbLoader {
     } else {
       if (this.replaces) this.database.delete(key);
       this.setUse(batch.add(key, text, this.expiry()));
-      if (batch.isFull) this.enterBatch();
+      // Many long strings might not fit before they are compressed.
+      if (batch.isFull || text.length > BATCHED_BYTES_MAX) this.enterBatch();
     }
     this.clearKeyOptions();
   }

@@ -156,6 +156,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
   run(isTimeUp: () => boolean): boolean {
     if (this.failure !== null) throw this.failure;
     for (;;) {
+      this.keyspace.records.compressed.copies.rewind();
       if (this.current === null && this.waiting.length > 0) this.openLarge(this.waiting.shift()!);
       if (this.current !== null) {
         if (!this.stepLarge(this.current, isTimeUp)) return false;
@@ -259,7 +260,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
     this.keysDone++;
     const { records } = this.keyspace;
     const mayBeLarge =
-      records.root(record) !== 0 || (records.sizeOf(record) > WHOLE_BYTES_MAX && this.dividesString(record));
+      records.root(record) !== 0 || (records.valueLength(record) > WHOLE_BYTES_MAX && this.dividesString(record));
     const frozen = mayBeLarge ? this.freeze(database, index, record) : null;
     if (frozen === null) {
       this.format.whole(out, database, record);
@@ -272,9 +273,7 @@ export class SnapshotWalk implements KeyspaceObserver, Walk {
 
   /** A format of a user expects each string in one piece. */
   private dividesString(record: Address): boolean {
-    const { records } = this.keyspace;
-    const isLong = records.type(record) === TYPE_STRING && records.value(record, new Bytes()).length > WHOLE_BYTES_MAX;
-    return isLong && this.format instanceof PartFormat;
+    return this.keyspace.records.type(record) === TYPE_STRING && this.format instanceof PartFormat;
   }
 
   private freeze(database: Database, databaseIndex: number, record: Address): Frozen | null {

@@ -2,7 +2,7 @@
  * ChainDeque: the nodes of a chain in order, with their element counts.
  *
  *   root block:  word 0 address of the deque block, 1 its capacity in entries, 2 first entry in use, 3 number of nodes,
- *                4 number of elements in all nodes
+ *                4 number of elements in all nodes, 5 the origin
  *   deque block: entries of two words: address of a node, number of its elements
  *
  * The deque has free entries at both ends, so that adding or removing a node at either end is O(1), amortised. In
@@ -15,7 +15,7 @@
  */
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../memory/arena';
 
-export const CHAIN_ROOT_BYTES = 20;
+export const CHAIN_ROOT_BYTES = 24;
 const ENTRY_BYTES = 8;
 const CAPACITY_MIN = 4;
 
@@ -24,6 +24,7 @@ const CAPACITY = 1;
 const FIRST = 2;
 const NODES = 3;
 const ELEMENTS = 4;
+const ORIGIN = 5;
 
 const NO_WORDS = new Uint32Array(0);
 
@@ -69,6 +70,7 @@ export class ChainDeque {
     words[at + FIRST] = 0;
     words[at + NODES] = 0;
     words[at + ELEMENTS] = 0;
+    words[at + ORIGIN] = 0;
     return root;
   }
 
@@ -98,6 +100,11 @@ export class ChainDeque {
   /** Number of elements in all nodes. */
   get elements(): number {
     return this.get(ELEMENTS);
+  }
+
+  /** The origin plus the index of a node is a number of 32 bits that stays the same while nodes come and go at the ends. */
+  get origin(): number {
+    return this.get(ORIGIN) | 0;
   }
 
   /** The address of a node, 0 … length − 1. */
@@ -139,6 +146,7 @@ export class ChainDeque {
     } else {
       this.move(first + index, first + length, first + index + 1);
     }
+    if (index === 0) this.put(ORIGIN, this.origin - 1);
     this.put(NODES, length + 1);
     this.put(ELEMENTS, this.get(ELEMENTS) + count);
     const { words } = this;
@@ -160,6 +168,7 @@ export class ChainDeque {
     } else {
       this.move(first + index + count, first + length, first + index);
     }
+    if (index === 0) this.put(ORIGIN, this.origin + count);
     this.put(NODES, length - count);
     const capacity = this.get(CAPACITY);
     if (capacity > CAPACITY_MIN && (length - count) * 4 < capacity) this.resize(capacity >>> 1, (capacity >>> 1) >>> 2);

@@ -2,8 +2,11 @@
  * Nodes of a chain: blocks of the arena that contain one listpack each (see chain.ts).
  *
  *   word 0   bits 0–15 where the listpack begins, in bytes from the beginning of the block; bits 16–30 capacity of the
- *            block in units of 8 bytes; if bit 31 is set: bits 0–30 capacity, the listpack begins after this word
+ *            block in units of 8 bytes; if bit 31 is set: bits 0–29 capacity, the listpack begins after this word
  *   listpack, with free space before and after it
+ *
+ * If bit 30 is set too, the listpack is compressed. Word 1 is then its stored length, and its bytes follow. Such a node
+ * can only be opened, copied, joined to another and freed.
  *
  * The free space before the listpack makes queues fast. Removing or adding an element at the head moves only the
  * beginning of the listpack and rewrites its header of six bytes. Without this space, the whole listpack would
@@ -13,7 +16,8 @@
  * node. It shrinks if less than half of it is in use. So an operation copies a node at most once, and rarely at
  * all. Large blocks usually contain one large element and have no free space before the listpack.
  */
-import { copyBytes, type Bytes } from '../../base';
+import { Bytes, copyBytes } from '../../base';
+import { countPart, type Recoded } from '../compression/parts';
 import { blockBytes, SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../memory/arena';
 import { Listpack, LISTPACK_EMPTY_BYTES, LISTPACK_HEADER_BYTES } from './listpack';
 
@@ -21,7 +25,9 @@ const WORD_BYTES = 4;
 const START_MASK = 0xffff;
 const CAPACITY_SHIFT = 16;
 const LARGE_FLAG = 0x80000000;
-const LARGE_CAPACITY_MASK = 0x7fffffff;
+const COMPRESSED_FLAGS = 0xc0000000;
+const LARGE_CAPACITY_MASK = 0x3fffffff;
+const COMPRESSED_AT = 2 * WORD_BYTES;
 /**
  * Larger blocks use the format with bit 31. Smaller ones have at most 64 KiB or are half in use, so that the listpack begins
  * within 2^16 bytes.
@@ -37,15 +43,46 @@ const NODE_LIMIT_BYTES_MIN = 4096;
 export class ChainNodes {
   private readonly pack = new Listpack();
   private readonly other = new Listpack();
+  private readonly view = new Bytes();
 
   constructor(private readonly arena: Arena) {}
 
   /** Points `pack` at the listpack of a node and returns it. */
   open(node: Address, pack: Listpack): Listpack {
+    const header = this.header(node);
+    if (header >= COMPRESSED_FLAGS) return pack.over(this.arena.compressed.read(node, this.stored(node)));
     const u8 = this.arena.u8s[node >>> SEGMENT_SHIFT];
     if (pack.u8 !== u8) pack.u8 = u8;
-    pack.base = ((node & SEGMENT_MASK) << 3) + startOf(this.header(node));
+    pack.base = ((node & SEGMENT_MASK) << 3) + startOf(header);
     return pack;
+  }
+
+  isCompressed(node: Address): boolean {
+    return this.header(node) >= COMPRESSED_FLAGS;
+  }
+
+  /** The listpack as it is in the arena. The view is valid until the next call. */
+  stored(node: Address): Bytes {
+    if (!this.isCompressed(node)) {
+      const { u8, base, length } = this.open(node, this.other);
+      return this.view.set(u8, base, base + length);
+    }
+    const start = ((node & SEGMENT_MASK) << 3) + COMPRESSED_AT;
+    const length = this.arena.u32s[node >>> SEGMENT_SHIFT][((node & SEGMENT_MASK) << 1) + 1];
+    return this.view.set(this.arena.u8s[node >>> SEGMENT_SHIFT], start, start + length);
+  }
+
+  /** Creates a node with a listpack of `count` elements in this form. */
+  createRecoded({ bytes, isCompressed }: Recoded, count: number): Address {
+    const { buffer, start, end, length } = bytes;
+    if (!isCompressed) return this.createOf(buffer, start + LISTPACK_HEADER_BYTES, end - 1, count);
+    const capacity = blockBytes(COMPRESSED_AT + length);
+    const node = this.arena.allocate(capacity);
+    this.setHeader(node, COMPRESSED_FLAGS + (capacity >>> 3));
+    this.arena.u32s[node >>> SEGMENT_SHIFT][((node & SEGMENT_MASK) << 1) + 1] = length;
+    copyBytes(buffer, start, end, this.arena.u8s[node >>> SEGMENT_SHIFT], ((node & SEGMENT_MASK) << 3) + COMPRESSED_AT);
+    countPart(this.arena, node, bytes, COMPRESSED_AT, 1);
+    return node;
   }
 
   /** Creates an empty node in a block of `capacity` bytes, to be filled at one end. With `atHead`, at most 64 KiB. */
@@ -71,6 +108,7 @@ export class ChainNodes {
   }
 
   free(node: Address): void {
+    if (this.isCompressed(node)) countPart(this.arena, node, this.stored(node), COMPRESSED_AT, -1);
     this.arena.free(node, capacityOf(this.header(node)));
   }
 

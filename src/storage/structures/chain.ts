@@ -12,10 +12,12 @@
  * it. Nothing allocates V8 memory.
  *
  * Invariants: no node is empty. A chain may be empty while its list is being filled or removed. Snapshot walks are
- * notified before a node is changed or freed (`changing`).
+ * notified before a node is changed or freed (`changing`). A compressed node becomes plain before it is changed (`editing`).
  */
 import { type PackingLimits } from '../../base';
 import type { Bytes, Output } from '../../base';
+import { compressAtOnce } from '../compression/frames';
+import { LONG_QUEUE_NODES, type PartListener, type Recoded, type Recoder } from '../compression/parts';
 import { ChainNodes } from './chain-nodes';
 import { ChainDeque } from './chain-deque';
 import type { Address, Arena } from '../memory/arena';
@@ -66,14 +68,17 @@ export class Chain {
   private at = NO_POSITION;
   /** The index of the current node. */
   private index = 0;
+  /** The index of the node that `remove` has last made plain, or −1. */
+  private expanded = -1;
 
   private readonly deque: ChainDeque;
   private readonly nodes: ChainNodes;
 
   constructor(
-    arena: Arena,
+    private readonly arena: Arena,
     private readonly limits: NodeLimit,
     private readonly walks: Walks,
+    private readonly listener: PartListener | null = null,
   ) {
     this.deque = new ChainDeque(arena);
     this.nodes = new ChainNodes(arena);
@@ -90,6 +95,7 @@ export class Chain {
   over(root: Address): this {
     this.deque.over(root);
     this.at = NO_POSITION;
+    this.expanded = -1;
     return this;
   }
 
@@ -116,6 +122,23 @@ export class Chain {
     return index + 1;
   }
 
+  /** See `Collection.recode`. A step is one node. */
+  recode(index: number, recoder: Recoder): number {
+    const { deque, nodes } = this;
+    if (index >= deque.length) return Infinity;
+    const node = deque.node(index);
+    const isCompressed = nodes.isCompressed(node);
+    if (isCompressed || !this.staysPlain(index)) {
+      const recoded = recoder.recode((deque.origin + index) | 0, node, nodes.stored(node), isCompressed, true);
+      if (recoded !== null) this.replaceNode(index, nodes.createRecoded(recoded, deque.count(index)));
+    }
+    return index + 1;
+  }
+
+  recodePart(part: number, recoder: Recoder): void {
+    this.recode((part - this.deque.origin) >>> 0, recoder);
+  }
+
   /** The addresses of the nodes, in order; allocates. */
   nodeAddresses(): Uint32Array {
     return this.deque.nodes();
@@ -131,7 +154,7 @@ export class Chain {
   appendNode(bytes: Bytes, count: number): void {
     const { buffer, start, end } = bytes;
     const node = this.nodes.createOf(buffer, start + LISTPACK_HEADER_BYTES, end - 1, count);
-    this.deque.insert(this.deque.length, node, count);
+    this.addNode(this.deque.length, node, count);
   }
 
   pushHead(text: Bytes): void {
@@ -228,7 +251,7 @@ export class Chain {
     const size = elementSize(text);
     const count = deque.count(index);
     this.at = NO_POSITION;
-    this.changing(index);
+    this.editing(index);
     if (size === oldSize) {
       pack.write(at, text);
     } else if (
@@ -254,7 +277,8 @@ export class Chain {
       this.dropNodes(index, 1);
       return forward ? this.enter(index, true) : this.enter(index - 1, false);
     }
-    this.changing(index);
+    if (this.nodes.isCompressed(deque.node(index))) this.compressExpanded(index);
+    this.editing(index);
     const size = pack.sizeAt(at);
     const before = forward ? NO_POSITION : pack.previous(at);
     deque.set(index, this.nodes.remove(deque.node(index), pack, at, size, count), count);
@@ -344,7 +368,7 @@ export class Chain {
   /** Inserts an element into the node that is open. */
   private insertInto(index: number, at: number, text: Bytes, size: number): void {
     const { deque } = this;
-    this.changing(index);
+    this.editing(index);
     const count = deque.count(index) + 1;
     deque.set(index, this.nodes.insert(deque.node(index), this.pack, at, text, size, count), count);
   }
@@ -359,7 +383,7 @@ export class Chain {
         ? this.nodes.reserve(nodeBytes(limit), index === 0)
         : this.nodes.create(LISTPACK_EMPTY_BYTES + size);
     this.nodes.open(node, this.pack);
-    this.deque.insert(index, this.nodes.insert(node, this.pack, LISTPACK_HEADER_BYTES, text, size, 1), 1);
+    this.addNode(index, this.nodes.insert(node, this.pack, LISTPACK_HEADER_BYTES, text, size, 1), 1);
   }
 
   /**
@@ -380,7 +404,7 @@ export class Chain {
    * Moves the elements from position `at` on into a new node after this one. Both nodes must get at least one element.
    */
   private split(index: number, at: number): void {
-    this.changing(index);
+    this.editing(index);
     const pack = this.openNode(index);
     const count = this.deque.count(index);
     let kept = 0;
@@ -388,7 +412,7 @@ export class Chain {
     const end = pack.length - 1;
     const tail = this.nodes.createOf(pack.u8, pack.base + at, pack.base + end, count - kept);
     this.deque.set(index, this.nodes.remove(this.deque.node(index), pack, at, end - at, kept), kept);
-    this.deque.insert(index + 1, tail, count - kept);
+    this.addNode(index + 1, tail, count - kept);
   }
 
   /** Joins the neighbours around a split that have become small enough. */
@@ -406,11 +430,12 @@ export class Chain {
     const count = deque.count(index) + deque.count(index + 1);
     const bytes = this.openNode(index).length + this.openNode(index + 1).length - LISTPACK_EMPTY_BYTES;
     if (exceedsNode(this.limits['list-max-listpack-size'], bytes, count)) return false;
-    this.changing(index);
+    this.editing(index);
     this.changing(index + 1);
     const joined = nodes.join(deque.node(index), deque.node(index + 1), count);
     deque.remove(index + 1, 1);
     deque.set(index, joined, count);
+    this.listener?.partMissed(bytes);
     return true;
   }
 
@@ -420,7 +445,7 @@ export class Chain {
    */
   private removeWithin(index: number, from: number, count: number): number {
     const { deque, nodes } = this;
-    this.changing(index);
+    this.editing(index);
     const pack = this.openNode(index);
     const all = deque.count(index);
     const removed = Math.min(count, all - from);
@@ -437,11 +462,57 @@ export class Chain {
       this.changing(i);
       this.nodes.free(this.deque.node(i));
     }
+    if (index > 0 && index + count < this.deque.length) this.listener?.partMissed(COUNTED_NODE_BYTES_MAX);
+    if (this.expanded > index) this.expanded -= count;
     this.deque.remove(index, count);
+  }
+
+  private addNode(index: number, node: Address, count: number): void {
+    const { deque } = this;
+    deque.insert(index, node, count);
+    if (index > 0 && index < deque.length - 1) this.listener?.partMissed(this.nodes.sizeOf(node));
+    // A new end has made the former one an inner node.
+    this.reportPlain(!this.staysPlain(index) ? index : index === 0 ? 1 : index - 1);
+  }
+
+  private staysPlain(index: number): boolean {
+    const { length } = this.deque;
+    return length >= LONG_QUEUE_NODES && (index === 0 || index === length - 1);
+  }
+
+  private reportPlain(index: number): void {
+    this.listener?.partWritten((this.deque.origin + index) | 0, this.nodes.sizeOf(this.deque.node(index)));
+  }
+
+  private replaceNode(index: number, made: Address): void {
+    this.changing(index);
+    this.nodes.free(this.deque.node(index));
+    this.deque.set(index, made, this.deque.count(index));
+  }
+
+  /** Must be called before a node is changed in place. If it was compressed, its plain successor is open afterwards. */
+  private editing(index: number): void {
+    const node = this.deque.node(index);
+    if (!this.nodes.isCompressed(node)) return this.changing(index);
+    this.replaceNode(index, this.nodes.copyOf(node));
+    this.openNode(index);
+    if (!this.staysPlain(index)) this.reportPlain(index);
+  }
+
+  /** One LREM may change all nodes, which might not fit if they were plain together. */
+  private compressExpanded(next: number): void {
+    const { deque, expanded, nodes } = this;
+    this.expanded = next;
+    if (expanded < 0 || expanded >= deque.length || nodes.isCompressed(deque.node(expanded))) return;
+    const recoded: Recoded = { bytes: compressAtOnce(nodes.stored(deque.node(expanded))), isCompressed: true };
+    if (recoded.bytes.length < nodes.sizeOf(deque.node(expanded)))
+      this.replaceNode(expanded, nodes.createRecoded(recoded, deque.count(expanded)));
   }
 
   /** Notifies snapshot walks that a node is about to be changed or freed. */
   private changing(index: number): void {
-    if (this.walks.isAny) this.walks.nodeChanging(this.deque.root, this.deque.node(index));
+    const node = this.deque.node(index);
+    this.arena.compressed.changing(node);
+    if (this.walks.isAny) this.walks.nodeChanging(this.deque.root, node);
   }
 }

@@ -9,11 +9,25 @@
  * If a field of a hash has an expiry, its tail begins with the byte 255, which no length begins with, and the expiry in
  * 6 bytes. So fields without an expiry need no space for it.
  *
+ * The *text* of a member is its value, or else its name. It may be compressed, which its length says. Readers get a copy then.
+ *
  * The type of the collection defines the prefix length and the kind of tail. Therefore blocks need no header.
  */
-import { asBuffer, copyBytes, sameBytes, wordsOf, type Bytes } from '../../base';
+import { asBuffer, Bytes, copyBytes, sameBytes, wordsOf } from '../../base';
+import { countPart, type Recoder } from '../compression/parts';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../memory/arena';
-import { lengthBytes, lengthBytesAt, readLength, writeLength } from '../memory/lengths';
+import {
+  isCompressedAt,
+  lengthBytes,
+  lengthBytesAt,
+  LONG_LENGTH_BYTES,
+  readLength,
+  readStoredLength,
+  COMPRESSED_LENGTH_MAX,
+  SHORT_LENGTH_MAX,
+  writeCompressedLength,
+  writeLength,
+} from '../memory/lengths';
 import { NO_EXPIRY } from '../memory/records';
 
 /** The first byte of a tail with an expiry, and the number of bytes before its value. */
@@ -33,6 +47,7 @@ export type Tail =
 export class Members {
   private readonly hasValue: boolean;
   private readonly tailBytes: number;
+  private readonly text = new Bytes();
 
   constructor(
     readonly arena: Arena,
@@ -67,41 +82,42 @@ export class Members {
   }
 
   free(address: Address): void {
-    this.arena.free(address, this.sizeOf(address));
+    const u8 = this.arena.u8s[address >>> SEGMENT_SHIFT];
+    const at = this.textAt(address);
+    if (u8[at] > SHORT_LENGTH_MAX) this.releaseText(address, u8, at);
+    this.arena.free(address, this.sizeBy(address, u8, at));
   }
 
   sizeOf(address: Address): number {
-    const u8 = this.arena.u8s[address >>> SEGMENT_SHIFT];
-    const at = ((address & SEGMENT_MASK) << 3) + this.prefixBytes;
-    const length = readLength(u8, at);
-    if (!this.hasValue) return this.size(length, 0);
-    const tailAt = at + lengthBytes(length) + length;
-    const expiryBytes = u8[tailAt] === EXPIRY_MARK ? EXPIRY_BYTES : 0;
-    return this.size(length, readLength(u8, tailAt + expiryBytes)) + expiryBytes;
+    return this.sizeBy(address, this.arena.u8s[address >>> SEGMENT_SHIFT], this.textAt(address));
   }
 
   /** Points `into` at the name. */
   key(address: Address, into: Bytes): Bytes {
     const u8 = this.arena.u8s[address >>> SEGMENT_SHIFT];
-    const at = ((address & SEGMENT_MASK) << 3) + this.prefixBytes;
-    const start = at + lengthBytesAt(u8, at);
-    return into.set(u8, start, start + readLength(u8, at));
+    return this.read(address, u8, ((address & SEGMENT_MASK) << 3) + this.prefixBytes, into);
   }
 
   hasKey(address: Address, name: Bytes): boolean {
     const u8 = this.arena.u8s[address >>> SEGMENT_SHIFT];
     const at = ((address & SEGMENT_MASK) << 3) + this.prefixBytes;
-    const length = readLength(u8, at);
-    if (length !== name.end - name.start) return false;
-    return sameBytes(u8, at + lengthBytes(length), name.buffer, name.start, length);
+    const length = u8[at];
+    if (length > SHORT_LENGTH_MAX) return this.hasLongKey(address, name);
+    return length === name.end - name.start && sameBytes(u8, at + 1, name.buffer, name.start, length);
+  }
+
+  private hasLongKey(address: Address, name: Bytes): boolean {
+    const { buffer, start, length } = this.key(address, this.text);
+    return length === name.length && sameBytes(buffer, start, name.buffer, name.start, length);
   }
 
   /** Compares the member's name with `name`, byte by byte: returns a number below 0, 0, or a number above 0. */
   compareKey(address: Address, name: Bytes): number {
     const u8 = this.arena.u8s[address >>> SEGMENT_SHIFT];
     const at = ((address & SEGMENT_MASK) << 3) + this.prefixBytes;
-    const start = at + lengthBytesAt(u8, at);
-    return compareBytes(u8, start, start + readLength(u8, at), name.buffer, name.start, name.end);
+    if (u8[at] <= SHORT_LENGTH_MAX) return compareBytes(u8, at + 1, at + 1 + u8[at], name.buffer, name.start, name.end);
+    const { buffer, start, end } = this.key(address, this.text);
+    return compareBytes(buffer, start, end, name.buffer, name.start, name.end);
   }
 
   /** Position of the tail in the segment's bytes. */
@@ -113,11 +129,44 @@ export class Members {
 
   /** Points `into` at the value. */
   value(address: Address, into: Bytes): Bytes {
+    return this.read(address, this.arena.u8s[address >>> SEGMENT_SHIFT], this.textAt(address), into);
+  }
+
+  /** Overwrites a plain value with one of the same length. Returns false, and does nothing, in any other case. */
+  overwrite(address: Address, { buffer, start, end }: Bytes): boolean {
     const u8 = this.arena.u8s[address >>> SEGMENT_SHIFT];
-    let at = this.tailAt(address);
-    if (u8[at] === EXPIRY_MARK) at += EXPIRY_BYTES;
-    const start = at + lengthBytesAt(u8, at);
-    return into.set(u8, start, start + readLength(u8, at));
+    const at = this.textAt(address);
+    if (isCompressedAt(u8, at) || readLength(u8, at) !== end - start) return false;
+    this.arena.compressed.changing(address);
+    copyBytes(buffer, start, end, u8, at + lengthBytesAt(u8, at));
+    return true;
+  }
+
+  /** The length of the text if it is plain, and −1 if it is compressed. */
+  plainTextLength(address: Address): number {
+    const u8 = this.arena.u8s[address >>> SEGMENT_SHIFT];
+    const at = this.textAt(address);
+    return isCompressedAt(u8, at) ? -1 : readLength(u8, at);
+  }
+
+  /** Returns a new block with the text in the form that the recoder wants, or 0. The caller must free the old one. */
+  recode(address: Address, part: number, recoder: Recoder): Address {
+    const { arena, text } = this;
+    const u8 = arena.u8s[address >>> SEGMENT_SHIFT];
+    const at = this.textAt(address);
+    const recoded = recoder.recode(part, address, storedAt(u8, at, text), isCompressedAt(u8, at), false);
+    if (recoded === null || (recoded.isCompressed && recoded.bytes.length > COMPRESSED_LENGTH_MAX)) return 0;
+    const { bytes, isCompressed } = recoded;
+    const start = (address & SEGMENT_MASK) << 3;
+    const made = this.allocate(
+      at - start + (isCompressed ? LONG_LENGTH_BYTES : lengthBytes(bytes.length)) + bytes.length,
+    );
+    const to = arena.u8s[made >>> SEGMENT_SHIFT];
+    const lengthAt = copyBytes(u8, start, at, to, (made & SEGMENT_MASK) << 3);
+    const textAt = (isCompressed ? writeCompressedLength : writeLength)(to, lengthAt, bytes.length);
+    copyBytes(bytes.buffer, bytes.start, bytes.end, to, textAt);
+    if (isCompressed) countPart(arena, made, bytes, at - start + LONG_LENGTH_BYTES, 1);
+    return made;
   }
 
   /** When the field expires, in milliseconds since the epoch; `NO_EXPIRY` if it does not. */
@@ -143,10 +192,44 @@ export class Members {
     this.arena.f64s[address >>> SEGMENT_SHIFT][address & SEGMENT_MASK] = score;
   }
 
+  /** The position of the length of the text. */
+  private textAt(address: Address): number {
+    if (!this.hasValue) return ((address & SEGMENT_MASK) << 3) + this.prefixBytes;
+    const at = this.tailAt(address);
+    return this.arena.u8s[address >>> SEGMENT_SHIFT][at] === EXPIRY_MARK ? at + EXPIRY_BYTES : at;
+  }
+
+  private read(address: Address, u8: Uint8Array, at: number, into: Bytes): Bytes {
+    if (u8[at] <= SHORT_LENGTH_MAX) return into.set(u8, at + 1, at + 1 + u8[at]);
+    storedAt(u8, at, into);
+    return isCompressedAt(u8, at) ? this.arena.compressed.read(address, into) : into;
+  }
+
+  private releaseText(address: Address, u8: Uint8Array, at: number): void {
+    const otherBytes = at + LONG_LENGTH_BYTES - ((address & SEGMENT_MASK) << 3);
+    if (isCompressedAt(u8, at)) countPart(this.arena, address, storedAt(u8, at, this.text), otherBytes, -1);
+    else this.arena.compressed.changing(address);
+  }
+
+  private sizeBy(address: Address, u8: Uint8Array, textAt: number): number {
+    return (
+      textAt +
+      lengthBytesAt(u8, textAt) +
+      readStoredLength(u8, textAt) +
+      this.tailBytes -
+      ((address & SEGMENT_MASK) << 3)
+    );
+  }
+
   private size(nameLength: number, valueLength: number): number {
     const tail = this.hasValue ? lengthBytes(valueLength) + valueLength : this.tailBytes;
     return this.prefixBytes + lengthBytes(nameLength) + nameLength + tail;
   }
+}
+
+function storedAt(u8: Uint8Array, at: number, into: Bytes): Bytes {
+  const start = at + lengthBytesAt(u8, at);
+  return into.set(u8, start, start + readStoredLength(u8, at));
 }
 
 function writeExpiry(u8: Uint8Array, at: number, expiryAtMs: number): void {

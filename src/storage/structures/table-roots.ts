@@ -3,6 +3,7 @@
  * members (see members.ts), and one more word: the address of the index of a hash's expiries (see hash-expiries.ts).
  */
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../memory/arena';
+import { MemberRecoding } from './member-recoding';
 import type { Members } from './members';
 import type { ReclaimJob } from '../memory/reclaimer';
 import { HASH_LIMIT, TABLE_WORDS, type Tables } from '../tables/tables';
@@ -16,11 +17,15 @@ const ROOT_WORDS = TABLE_WORDS + 1;
 export const TABLE_ROOT_BYTES = ROOT_WORDS * 4;
 
 export class TableRoots {
+  readonly recoding: MemberRecoding;
+
   constructor(
     private readonly arena: Arena,
     private readonly tables: Tables,
     private readonly members: Members,
-  ) {}
+  ) {
+    this.recoding = new MemberRecoding(tables, members);
+  }
 
   /** Creates a root without members. */
   create(): Address {

@@ -3,7 +3,8 @@
  *
  * A small hash is a listpack of alternating fields and values (OBJECT ENCODING: "listpack", as in Redis 7.2). A
  * large one is a table of blocks, each with a field and its value ("hashtable"). The root of a large hash consists
- * of the words of its table.
+ * of the words of its table. Redis makes a table for one long field or value too. Here such a hash stays in a *wide*
+ * listpack while that is short, and only passes for a table.
  *
  * If a field gets an expiry, a listpack is converted to one of fields, values and expiries ("listpackex", as in Redis
  * 7.4). It is sorted by expiry, and fields without one (0) are at the end. In a large hash, the blocks of such fields
@@ -15,6 +16,7 @@
 import { Bytes, copyBytes, widen, writeInteger } from '../../base';
 import type { Address } from '../../storage/memory/arena';
 import { Collection } from '../../storage/collection';
+import { VALUE_BYTES_MIN } from '../../storage/compression/parts';
 import { HashExpiries } from './hash-expiries';
 import { INT64_SPELLING_BYTES } from '../../storage/int64';
 import type { Keyspace } from '../../storage/keyspace';
@@ -25,8 +27,10 @@ import {
   ENCODING_HASHTABLE,
   ENCODING_HASHTABLE_EX,
   ENCODING_LISTPACK_EX,
+  ENCODING_WIDE_LISTPACK,
   NO_EXPIRY,
   TYPE_HASH,
+  WIDE_HASH_BYTES_MAX,
 } from '../../storage/memory/records';
 import { TABLE_ROOT_BYTES, TableRoots } from '../../storage/structures/table-roots';
 import { TableWalk } from '../../storage/tables/table-walk';
@@ -73,6 +77,7 @@ export abstract class HashFields extends Collection {
     this.expiries = new HashExpiries(keyspace.arena, this.tables, this.members);
     this.roots = new TableRoots(keyspace.arena, this.tables, this.members);
     this.walk = new TableWalk(this.tables);
+    this.recoding = this.roots.recoding;
   }
 
   /** The number of fields, including expired ones that are not removed yet (as HLEN). */
@@ -88,8 +93,11 @@ export abstract class HashFields extends Collection {
   set(field: Bytes, value: Bytes, keepsExpiry = false): boolean {
     if (this.root === 0) {
       const valueMax = this.keyspace.limits['hash-max-listpack-value'];
-      if (field.end - field.start > valueMax || value.end - value.start > valueMax) this.enlarge();
-      else return this.setPacked(field, value, keepsExpiry);
+      const isShort = field.end - field.start <= valueMax && value.end - value.start <= valueMax;
+      if (isShort && this.encoding !== ENCODING_WIDE_LISTPACK) return this.setPacked(field, value, keepsExpiry);
+      const bytes = (this.record === 0 ? 0 : this.records.valueLength(this.record)) + field.length + value.length;
+      if (bytes <= WIDE_HASH_BYTES_MAX && !this.mayExpire) return this.setWide(field, value);
+      this.enlarge();
     }
     return this.setInTable(field, value, keepsExpiry);
   }
@@ -139,6 +147,7 @@ export abstract class HashFields extends Collection {
 
   /** Sets the expiry of a field, which must exist; `NO_EXPIRY` removes it. `field` must not point into this hash. */
   setExpiry(field: Bytes, expiryAtMs: number): void {
+    if (this.encoding === ENCODING_WIDE_LISTPACK) this.enlarge();
     if (this.root !== 0) {
       const member = this.find(field);
       const old = this.members.expiry(member);
@@ -170,7 +179,7 @@ export abstract class HashFields extends Collection {
 
   /** Whether the fields of this hash may have expiries. */
   protected get mayExpire(): boolean {
-    return this.encoding >= ENCODING_LISTPACK_EX;
+    return this.encoding >= ENCODING_LISTPACK_EX && this.encoding <= ENCODING_HASHTABLE_EX;
   }
 
   /** Must be called after expiries have changed. `before`: the earliest one before the change. */
@@ -247,6 +256,17 @@ export abstract class HashFields extends Collection {
     if (step === EX_STEP) listpack.write(after, ZERO);
     if (listpack.count > this.keyspace.limits['hash-max-listpack-entries'] * step) this.enlarge();
     return true;
+  }
+
+  private setWide(field: Bytes, value: Bytes): boolean {
+    const isNew = this.setPacked(field, value, false);
+    if (this.root !== 0 || this.encoding === ENCODING_WIDE_LISTPACK) return isNew;
+    const { record, records } = this;
+    const form = records.form(record);
+    this.encoding = ENCODING_WIDE_LISTPACK;
+    records.setEncoding(record, this.encoding);
+    records.setForm(record, form);
+    return isNew;
   }
 
   protected packedExpiry(at: number): number {
@@ -347,23 +367,35 @@ export abstract class HashFields extends Collection {
     this.touchMember(this.hash);
     if (member === 0) {
       tables.insert(this.words, this.at, this.hash, this.createMember(field, value, NO_EXPIRY));
+      this.partWritten(this.hash, value.end - value.start);
       return true;
     }
     const expiry = this.mayExpire ? members.expiry(member) : NO_EXPIRY;
-    const old = members.value(member, this.scratch);
-    if (old.end - old.start === value.end - value.start && (keepsExpiry || expiry === NO_EXPIRY)) {
-      copyBytes(value.buffer, value.start, value.end, old.buffer, old.start);
-    } else {
+    if (!((keepsExpiry || expiry === NO_EXPIRY) && this.overwrite(member, value))) {
       this.replaceMember(member, field, value, keepsExpiry ? expiry : NO_EXPIRY);
       if (!keepsExpiry && expiry !== NO_EXPIRY) this.memberExpiryChanged(expiry, NO_EXPIRY);
     }
     return false;
   }
 
+  private overwrite(member: Address, value: Bytes): boolean {
+    if (!this.members.overwrite(member, value)) return false;
+    this.valueReplaced(value.length, value.length);
+    return true;
+  }
+
   /** Replaces the member that was just found. */
   private replaceMember(member: Address, field: Bytes, value: Bytes, expiryAtMs: number): void {
+    const oldLength = this.members.plainTextLength(member);
     this.tables.replaceFound(this.createMember(field, value, expiryAtMs));
     this.members.free(member);
+    this.valueReplaced(oldLength, value.length);
+  }
+
+  /** A long value that was plain has most likely been reported already. So a hot field is not reported again and again. */
+  private valueReplaced(oldLength: number, length: number): void {
+    if (oldLength < VALUE_BYTES_MIN) this.partWritten(this.hash, length);
+    else this.partMissed(length);
   }
 
   /** Must be called after the expiry of the last member that was looked up has changed. */

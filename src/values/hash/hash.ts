@@ -216,7 +216,7 @@ export class Hash extends HashFields {
       const { buffer, start, end } = members.key(member, scratch);
       writeBulk(out, buffer, start, end);
       members.value(member, scratch);
-      writeBulk(out, buffer, scratch.start, scratch.end);
+      writeBulk(out, scratch.buffer, scratch.start, scratch.end);
     }
   }
 

@@ -14,6 +14,7 @@ import { Bytes, copyBytes, type Output } from '../../base';
 import type { ReceivedCommand } from '../../resp';
 import type { Address } from '../../storage/memory/arena';
 import { Chain, exceedsNode, exceedsPacked } from '../../storage/structures/chain';
+import { LONG_QUEUE_NODES, type Recoder } from '../../storage/compression/parts';
 import { Collection } from '../../storage/collection';
 import type { Database } from '../../storage/database';
 import type { Keyspace } from '../../storage/keyspace';
@@ -37,7 +38,7 @@ export class List extends Collection {
 
   constructor(keyspace: Keyspace) {
     super(keyspace, TYPE_LIST);
-    this.chain = new Chain(keyspace.arena, keyspace.limits, keyspace.walks);
+    this.chain = new Chain(keyspace.arena, keyspace.limits, keyspace.walks, this);
   }
 
   override open(database: Database, key: Bytes, record: Address): void {
@@ -257,6 +258,21 @@ export class List extends Collection {
   /** @internal */
   override relocate(position: number): number {
     return this.isFrozen ? Infinity : this.chain.over(this.relocateRoot(CHAIN_ROOT_BYTES)).relocate(position);
+  }
+
+  /** @internal A snapshot would keep a copy of each node that is replaced. */
+  override recode(position: number, recoder: Recoder): number {
+    return this.isFrozen ? recoder.postpone() : this.chain.recode(position, recoder);
+  }
+
+  /** @internal */
+  override recodePart(part: number, recoder: Recoder): void {
+    this.chain.recodePart(part, recoder);
+  }
+
+  /** @internal */
+  override get hasFewParts(): boolean {
+    return this.chain.nodeCount < LONG_QUEUE_NODES;
   }
 
   override duplicate(root: Address): Address {

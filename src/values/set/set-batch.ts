@@ -121,6 +121,8 @@ function haveSameName(members: Members, block: Address, otherBlock: Address): bo
   const at = (block & SEGMENT_MASK) << 3;
   const otherAt = (otherBlock & SEGMENT_MASK) << 3;
   const length = own.getUint8(at);
-  if (length > SHORT_LENGTH_MAX) return members.hasKey(otherBlock, members.key(block, name));
+  // A compressed name has a long length, however short it is.
+  if (length > SHORT_LENGTH_MAX || other.getUint8(otherAt) > SHORT_LENGTH_MAX)
+    return members.hasKey(otherBlock, members.key(block, name));
   return length === other.getUint8(otherAt) && sameShort(own, at + 1, other, otherAt + 1, length);
 }

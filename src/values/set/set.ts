@@ -61,6 +61,7 @@ export class MemberSet extends Collection {
     this.tables = new Tables(keyspace.arena, this.members);
     this.roots = new TableRoots(keyspace.arena, this.tables, this.members);
     this.walk = new TableWalk(this.tables);
+    this.recoding = this.roots.recoding;
   }
 
   get length(): number {
@@ -435,6 +436,7 @@ export class MemberSet extends Collection {
   private insertMissing(hash: number, member: Bytes): void {
     this.touchMember(hash);
     this.tables.insert(this.words, this.at, hash, this.members.create(member, 0));
+    this.partWritten(hash, member.end - member.start);
   }
 
   /** Adds a new member to the table at `words[at]`. */

@@ -10,6 +10,7 @@ import { Bytes, type Random } from '../../base';
 import type { Keyspace } from '../../storage/keyspace';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../../storage/memory/arena';
 import type { ReclaimJob } from '../../storage/memory/reclaimer';
+import { MemberRecoding } from '../../storage/structures/member-recoding';
 import { Members } from '../../storage/structures/members';
 import { OrderedTree } from '../../storage/structures/ordered-tree';
 import { TreeCursor } from '../../storage/structures/tree-cursor';
@@ -24,6 +25,7 @@ export const SORTED_ROOT_BYTES = ROOT_WORDS * 4;
 export const SCORE_BYTES = 8;
 
 export class SortedRoots {
+  readonly recoding: MemberRecoding;
   private readonly arena: Arena;
   private readonly hashes: KeyHash;
   private readonly lookahead: MemberLookahead;
@@ -43,6 +45,9 @@ export class SortedRoots {
     this.tables = new Tables(this.arena, this.members);
     this.tree = new OrderedTree(this.arena, this.members);
     this.cursor = this.makeCursor();
+    this.recoding = new MemberRecoding(this.tables, this.members, (words, at, name, made) => {
+      this.tree.replaceMember(words, at + TABLE_WORDS, this.members.score(made), name, made);
+    });
   }
 
   /** Creates a root without members. */

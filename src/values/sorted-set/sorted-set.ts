@@ -69,6 +69,7 @@ export class SortedSet extends Collection {
     super(keyspace, TYPE_SORTED_SET);
     this.roots = new SortedRoots(keyspace);
     this.cursor = this.roots.makeCursor();
+    this.recoding = this.roots.recoding;
   }
 
   get length(): number {
@@ -455,6 +456,7 @@ export class SortedSet extends Collection {
     this.newScore = score;
     this.touchMember(roots.hash);
     roots.insertMissing(root, name, score);
+    this.partWritten(roots.hash, name.end - name.start);
     return ADDED;
   }
 

@@ -16,7 +16,7 @@
  * Names and values can be read only once, in order. The step to the next entry continues from the last one that
  * was read. The cursor is valid until the node changes.
  */
-import type { Bytes, Output } from '../../base';
+import { Bytes, type Output } from '../../base';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../../storage/memory/arena';
 import { Int64 } from '../../storage/int64';
 import { Listpack, LISTPACK_HEADER_BYTES } from '../../storage/structures/listpack';
@@ -28,9 +28,9 @@ import { StreamId } from './stream-id';
 export const ENTRY_DELETED = 1;
 export const ENTRY_HAS_MASTER_NAMES = 2;
 
-/** Positions in the block of a node: its size in bytes (word 0), the ID as a name, the listpack. */
+/** Positions in the block of a node (stream-nodes.ts). */
 export const NODE_PREFIX_BYTES = 8;
-const NODE_ID_AT = NODE_PREFIX_BYTES + 1;
+export const NODE_ID_AT = NODE_PREFIX_BYTES + 1;
 export const NODE_LISTPACK_AT = NODE_ID_AT + 16;
 
 /** The position of the first count of the master entry. */
@@ -40,6 +40,25 @@ const HALF = 0x1_0000_0000;
 
 /** The difference between IDs that was read last. */
 const difference = new Int64();
+
+const view = new Bytes();
+
+/** The length of what a node stores if it is compressed, and else 0. */
+export function compressedLength(arena: Arena, node: Address): number {
+  return arena.u32s[node >>> SEGMENT_SHIFT][((node & SEGMENT_MASK) << 1) + 1];
+}
+
+/** Points `pack` at the listpack of a node. The ID precedes it, also in the copy of a compressed node. */
+export function openListpack(arena: Arena, node: Address, pack: Listpack): Listpack {
+  const length = compressedLength(arena, node);
+  pack.u8 = arena.u8s[node >>> SEGMENT_SHIFT];
+  pack.base = ((node & SEGMENT_MASK) << 3) + NODE_LISTPACK_AT;
+  if (length === 0) return pack;
+  const { buffer, start } = arena.compressed.read(node, view.set(pack.u8, pack.base, pack.base + length));
+  pack.u8 = buffer;
+  pack.base = start + NODE_LISTPACK_AT - NODE_ID_AT;
+  return pack;
+}
 
 export class StreamNode {
   node: Address = 0;
@@ -73,11 +92,10 @@ export class StreamNode {
 
   /** Opens a node. The cursor is before its first entry. */
   open(node: Address): void {
-    const u8 = this.arena.u8s[node >>> SEGMENT_SHIFT];
-    const start = (node & SEGMENT_MASK) << 3;
+    const { u8, base } = openListpack(this.arena, node, this.listpack);
     this.node = node;
-    this.master.readName(u8, start + NODE_ID_AT);
-    this.over(u8, start + NODE_LISTPACK_AT);
+    this.master.readName(u8, base - NODE_LISTPACK_AT + NODE_ID_AT);
+    this.over(u8, base);
   }
 
   /** Like `open`, for a node outside the arena, given by its ID and its listpack. */

@@ -3,6 +3,7 @@
  * described in stream-node.ts. The bytes written here are the same as those of Redis' streamAppendItem.
  *
  *   word 0    bytes of the block               25 …   the listpack, then free space
+ *   word 1    0, or the length of the compressed ID and listpack, which then take the place of the listpack
  *   8 … 24    the ID of the first entry, as a member's name: 16 as its length, then its bytes
  *
  * A new node is as large as its first entry. Its space doubles up to the limit for nodes, and the unused part is
@@ -12,6 +13,7 @@
  */
 import { Bytes, copyBytes } from '../../base';
 import { blockBytes, SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../../storage/memory/arena';
+import { countPart, type Recoded } from '../../storage/compression/parts';
 import { Int64 } from '../../storage/int64';
 import { Listpack, LISTPACK_HEADER_BYTES } from '../../storage/structures/listpack';
 import {
@@ -25,7 +27,16 @@ import {
 import { Members } from '../../storage/structures/members';
 import { OrderedTree } from '../../storage/structures/ordered-tree';
 import { StreamId } from './stream-id';
-import { COUNT_AT, ENTRY_DELETED, ENTRY_HAS_MASTER_NAMES, NODE_LISTPACK_AT, NODE_PREFIX_BYTES } from './stream-node';
+import {
+  compressedLength,
+  COUNT_AT,
+  ENTRY_DELETED,
+  ENTRY_HAS_MASTER_NAMES,
+  NODE_ID_AT,
+  NODE_LISTPACK_AT,
+  NODE_PREFIX_BYTES,
+  openListpack,
+} from './stream-node';
 
 /** Alternating names and values, as in the arguments of a command: range i is `buffer[starts[i], ends[i])`. */
 export interface EntryFields {
@@ -67,7 +78,49 @@ export class StreamNodes {
   }
 
   free(node: Address): void {
+    if (this.isCompressed(node)) countPart(this.arena, node, this.stored(node), NODE_LISTPACK_AT, -1);
+    else this.arena.compressed.changing(node);
     this.arena.free(node, this.size(node));
+  }
+
+  /** A compressed node can only be read, duplicated and freed. */
+  isCompressed(node: Address): boolean {
+    return compressedLength(this.arena, node) !== 0;
+  }
+
+  /** The ID and the listpack as they are in the arena. The view is valid until the next call. */
+  stored(node: Address): Bytes {
+    const u8 = this.arena.u8s[node >>> SEGMENT_SHIFT];
+    const start = ((node & SEGMENT_MASK) << 3) + NODE_LISTPACK_AT;
+    if (this.isCompressed(node)) return this.text.set(u8, start, start + compressedLength(this.arena, node));
+    return this.text.set(u8, start - NODE_LISTPACK_AT + NODE_ID_AT, start + this.over(node).length);
+  }
+
+  /** Creates a node that has the ID and the listpack of another in this form. */
+  createRecoded(node: Address, { bytes, isCompressed }: Recoded): Address {
+    const { buffer, start, end, length } = bytes;
+    const at = isCompressed ? NODE_LISTPACK_AT : NODE_ID_AT;
+    const made = this.create(this.id(node, this.master), at + length);
+    const first = ((made & SEGMENT_MASK) << 3) + at;
+    copyBytes(buffer, start, end, this.arena.u8s[made >>> SEGMENT_SHIFT], first);
+    if (!isCompressed) return made;
+    this.arena.u32s[made >>> SEGMENT_SHIFT][((made & SEGMENT_MASK) << 1) + 1] = length;
+    countPart(this.arena, made, this.stored(made), NODE_LISTPACK_AT, 1);
+    return made;
+  }
+
+  /** Puts another block in the place of a node, and frees that. */
+  substitute(words: Uint32Array, at: number, node: Address, made: Address): Address {
+    const id = this.id(node, this.master);
+    this.tree.replaceMember(words, at, id.score, id.name(), made);
+    this.free(node);
+    return made;
+  }
+
+  /** The size that the block of a node has if it is plain. */
+  plainSize(node: Address): number {
+    if (!this.isCompressed(node)) return this.size(node);
+    return blockBytes(NODE_LISTPACK_AT + this.arena.compressed.plainLength(this.stored(node)));
   }
 
   /** See `Arena.relocate`. */
@@ -75,7 +128,7 @@ export class StreamNodes {
     return this.arena.relocate(node, this.size(node));
   }
 
-  /** Copies a node to a new block. */
+  /** Copies a node to a new, plain block. */
   duplicate(node: Address): Address {
     return this.copy(node, NODE_LISTPACK_AT + this.over(node).length);
   }
@@ -177,7 +230,7 @@ export class StreamNodes {
   /** Frees the unused space of a node. */
   shrink(words: Uint32Array, at: number, node: Address): Address {
     const size = NODE_LISTPACK_AT + this.over(node).length;
-    return blockBytes(size) < this.size(node) ? this.move(words, at, node, size) : node;
+    return blockBytes(size) < this.size(node) ? this.substitute(words, at, node, this.copy(node, size)) : node;
   }
 
   /** Marks the entry at `position` as deleted. The caller must update the counts. */
@@ -296,10 +349,7 @@ export class StreamNodes {
   }
 
   private over(node: Address): Listpack {
-    const { listpack } = this;
-    listpack.u8 = this.arena.u8s[node >>> SEGMENT_SHIFT];
-    listpack.base = ((node & SEGMENT_MASK) << 3) + NODE_LISTPACK_AT;
-    return listpack;
+    return openListpack(this.arena, node, this.listpack);
   }
 
   size(node: Address): number {
@@ -308,6 +358,7 @@ export class StreamNodes {
 
   private setSize(node: Address, size: number): void {
     this.arena.u32s[node >>> SEGMENT_SHIFT][(node & SEGMENT_MASK) << 1] = size;
+    this.arena.u32s[node >>> SEGMENT_SHIFT][((node & SEGMENT_MASK) << 1) + 1] = 0;
   }
 
   /**
@@ -317,28 +368,15 @@ export class StreamNodes {
   private makeRoom(words: Uint32Array, at: number, node: Address, added: number, bytesMax: number): Address {
     const size = this.size(node);
     const needed = NODE_LISTPACK_AT + this.over(node).length + added;
-    return needed <= size ? node : this.move(words, at, node, Math.max(needed, Math.min(2 * size, bytesMax)));
-  }
-
-  /** Moves a node to a block of another size. */
-  private move(words: Uint32Array, at: number, node: Address, bytes: number): Address {
-    const moved = this.copy(node, bytes);
-    const id = this.id(node, this.master);
-    this.tree.replaceMember(words, at, id.score, id.name(), moved);
-    this.free(node);
-    return moved;
+    if (needed <= size) return node;
+    return this.substitute(words, at, node, this.copy(node, Math.max(needed, Math.min(2 * size, bytesMax))));
   }
 
   private copy(node: Address, bytes: number): Address {
-    const size = blockBytes(bytes);
-    const copy = this.arena.allocate(size);
-    const start = (node & SEGMENT_MASK) << 3;
-    const used = NODE_LISTPACK_AT + this.over(node).length;
-    this.arena.u8s[copy >>> SEGMENT_SHIFT].set(
-      this.arena.u8s[node >>> SEGMENT_SHIFT].subarray(start, start + used),
-      (copy & SEGMENT_MASK) << 3,
-    );
-    this.setSize(copy, size);
+    const copy = this.create(this.id(node, this.master), bytes);
+    const { u8, base, length } = this.over(node);
+    const to = ((copy & SEGMENT_MASK) << 3) + NODE_LISTPACK_AT;
+    copyBytes(u8, base, base + length, this.arena.u8s[copy >>> SEGMENT_SHIFT], to);
     return copy;
   }
 }

@@ -6,6 +6,7 @@
  *   word 0 entries   word 1 the last node   double 1 entries ever added   words 4–7 last ID   words 8–11 first ID
  *   words 12–15 largest ID that was deleted   words 16–19 tree of nodes   words 20–23 tree of groups
  *   word 24 the ledger of idempotent producers (stream-producers.ts), or 0   word 25 the limits of their receipts
+ *   word 26 the number of nodes that were removed from the beginning, which makes a rank the number of a part
  *
  * Nodes contain the entries (stream-node.ts, stream-nodes.ts), a StreamWalk visits them, and StreamGroups manages
  * the groups.
@@ -20,7 +21,8 @@
  */
 import { Bytes } from '../../base';
 import type { Numbers } from '../../storage';
-import { blockBytes, SEGMENT_MASK, SEGMENT_SHIFT, type Address } from '../../storage/memory/arena';
+import { SEGMENT_MASK, SEGMENT_SHIFT, type Address } from '../../storage/memory/arena';
+import { LONG_QUEUE_NODES, type Recoder } from '../../storage/compression/parts';
 import { Collection } from '../../storage/collection';
 import type { Keyspace } from '../../storage/keyspace';
 import type { ReclaimJob } from '../../storage/memory/reclaimer';
@@ -46,7 +48,8 @@ const LEDGER = 24;
 const RECEIPT_LIMITS = 25;
 /** The lower bits of that word are the number of receipts, and the others their duration. */
 const RECEIPTS_MAX_BITS = 14;
-const ROOT_WORDS = 26;
+const ORIGIN = 26;
+const ROOT_WORDS = 27;
 const ROOT_SIZE = ROOT_WORDS * 4;
 
 /** How far a stream is trimmed. */
@@ -181,9 +184,9 @@ export class Stream extends Collection {
     }
   }
 
-  /** The memory of the root and the nodes, including their unused room. */
+  /** The memory of the root and the plain nodes, including their unused room. */
   get allocatedBytes(): number {
-    return this.nodeAddresses().reduce((sum, node) => sum + blockBytes(this.nodes.size(node)), ROOT_SIZE);
+    return this.nodeAddresses().reduce((sum, node) => sum + this.nodes.plainSize(node), ROOT_SIZE);
   }
 
   /** The addresses of the nodes, in order, for snapshots. Allocates. */
@@ -206,6 +209,7 @@ export class Stream extends Collection {
     const length = words[at + LENGTH];
     words[at + TAIL] = nodes.put(words, at + NODES, id, listpack);
     words[at + LENGTH] = length + entries;
+    this.reportNewTail(listpack.length);
     if (length === 0 && entries > 0) this.findFirstId();
   }
 
@@ -225,12 +229,14 @@ export class Stream extends Collection {
     const bytesMax = keyspace.limits['stream-node-max-bytes'];
     const entriesMax = keyspace.limits['stream-node-max-entries'];
     const tail = words[at + TAIL];
-    if (tail !== 0) this.nodeChanging(tail);
     if (tail !== 0 && !nodes.isFull(tail, bytes, bytesMax, entriesMax)) {
-      words[at + TAIL] = nodes.append(words, at + NODES, tail, id, fields, from, pairs, bytes, bytesMax);
+      words[at + TAIL] = nodes.append(words, at + NODES, this.editable(tail), id, fields, from, pairs, bytes, bytesMax);
     } else {
+      if (tail !== 0) this.nodeChanging(tail);
       if (tail !== 0) words[at + TAIL] = nodes.shrink(words, at + NODES, tail);
+      const fullBytes = tail === 0 ? 0 : nodes.size(words[at + TAIL]);
       words[at + TAIL] = nodes.begin(words, at + NODES, id, fields, from, pairs, bytes);
+      this.reportNewTail(fullBytes || nodes.size(words[at + TAIL]));
     }
     id.write(words, at + LAST_ID);
     if (++words[at + LENGTH] === 1) id.write(words, at + FIRST_ID);
@@ -247,9 +253,9 @@ export class Stream extends Collection {
     if (node.count === 1) {
       this.removeNode(node.node);
     } else {
-      this.nodeChanging(node.node);
-      nodes.markDeleted(node.node, node.at);
-      this.setCounts(node.node, node.count - 1, node.deletedCount + 1);
+      const plain = this.editable(node.node);
+      nodes.markDeleted(plain, node.at);
+      this.setCounts(plain, node.count - 1, node.deletedCount + 1);
     }
     words[at + LENGTH]--;
     if (id.compare(this.maxDeletedId(this.id)) > 0) this.setMaxDeletedId(id);
@@ -297,17 +303,18 @@ export class Stream extends Collection {
     const length = words[at + LENGTH];
     const { count, deletedCount } = node;
     let marked = 0;
+    let plain: Address = 0;
     node.toStart();
     while (node.next()) {
       if (trim.length >= 0 ? length - marked <= trim.length : node.id.compare(trim.firstId) >= 0) break;
       if (node.isDeleted) continue;
       if (marked === 0 && isFirstChange) this.touch();
-      if (marked === 0) this.nodeChanging(node.node);
-      nodes.markDeleted(node.node, node.at);
+      if (marked === 0) plain = this.editable(node.node);
+      nodes.markDeleted(plain, node.at);
       marked++;
     }
     if (marked === 0) return 0;
-    this.setCounts(node.node, count - marked, deletedCount + marked);
+    this.setCounts(plain, count - marked, deletedCount + marked);
     words[at + LENGTH] = length - marked;
     return marked;
   }
@@ -321,6 +328,9 @@ export class Stream extends Collection {
   private removeNode(node: Address): void {
     const { nodes, cursor, words, at } = this;
     this.nodeChanging(node);
+    nodes.tree.seekFirst(words, at + NODES, cursor);
+    if (cursor.member === node) words[at + ORIGIN]++;
+    else this.partMissed(nodes.size(node));
     nodes.remove(words, at + NODES, node);
     if (words[at + TAIL] !== node) return;
     nodes.tree.seekLast(words, at + NODES, cursor);
@@ -330,7 +340,37 @@ export class Stream extends Collection {
   /** Notifies snapshot walks that a node is about to be changed or freed. */
   private nodeChanging(node: Address): void {
     const { walks } = this.keyspace;
+    this.arena.compressed.changing(node);
     if (walks.isAny) walks.nodeChanging(this.root, node);
+  }
+
+  /** Must be called before a node is changed in place. Returns it, or its plain successor. */
+  private editable(node: Address): Address {
+    const { nodes } = this;
+    if (!nodes.isCompressed(node)) {
+      this.nodeChanging(node);
+      return node;
+    }
+    const plain = this.replaceNode(node, nodes.duplicate(node));
+    const id = nodes.id(plain, new StreamId());
+    this.reportPlain(nodes.tree.rankOf(this.words, this.at + NODES, id.score, id.name()), nodes.size(plain));
+    return plain;
+  }
+
+  private replaceNode(node: Address, made: Address): Address {
+    const { words, at } = this;
+    this.nodeChanging(node);
+    if (words[at + TAIL] === node) words[at + TAIL] = made;
+    return this.nodes.substitute(words, at + NODES, node, made);
+  }
+
+  /** The new tail of a long stream stays plain, but the former one is an inner node now. */
+  private reportNewTail(bytes: number): void {
+    this.reportPlain(this.nodeCount - (this.hasFewParts ? 1 : 2), bytes);
+  }
+
+  private reportPlain(rank: number, bytes: number): void {
+    this.partWritten((this.words[this.at + ORIGIN] + rank) | 0, bytes);
   }
 
   private findFirstId(): void {
@@ -508,6 +548,31 @@ export class Stream extends Collection {
       if (words[at + TAIL] === node) words[at + TAIL] = moved;
       return moved;
     });
+  }
+
+  /** @internal A position is a rank. A snapshot would keep a copy of each node that is replaced. */
+  override recode(position: number, recoder: Recoder): number {
+    if (this.isFrozen) return recoder.postpone();
+    this.recodePart((this.words[this.at + ORIGIN] + position) | 0, recoder);
+    return position + 1 < this.nodeCount ? position + 1 : Infinity;
+  }
+
+  /** @internal */
+  override recodePart(part: number, recoder: Recoder): void {
+    const { at, cursor, nodeCount, nodes, words } = this;
+    const rank = (part - words[at + ORIGIN]) >>> 0;
+    if (rank >= nodeCount) return;
+    nodes.tree.seekRank(words, at + NODES, rank, cursor);
+    const node = cursor.member;
+    const isCompressed = nodes.isCompressed(node);
+    if (!isCompressed && !this.hasFewParts && (rank === 0 || rank === nodeCount - 1)) return;
+    const recoded = recoder.recode(part, node, nodes.stored(node), isCompressed, true);
+    if (recoded !== null) this.replaceNode(node, nodes.createRecoded(node, recoded));
+  }
+
+  /** @internal */
+  override get hasFewParts(): boolean {
+    return this.nodeCount < LONG_QUEUE_NODES;
   }
 
   override duplicate(root: Address): Address {

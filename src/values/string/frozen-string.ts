@@ -1,8 +1,8 @@
 /**
  * FrozenString: a long string as it was when a walk began. Its nodes are the numbers of its pages.
  *
- * The record takes the place of a root. It has a segment of its own, so the compactor never moves it. If the key is
- * deleted or gets another record, this one is kept until the walk has written it.
+ * The record takes the place of a root, and the compactor does not move it meanwhile. If the key is deleted or gets another
+ * record, this one is kept until the walk has written it. A compressed string is read frame by frame.
  */
 import { Bytes, type Output } from '../../base';
 import { NO_TEXT } from '../../storage/snapshot/format';
@@ -10,19 +10,33 @@ import { STRING_PAGE_BYTES, type FrozenSource } from '../../storage/snapshot/fro
 import { FrozenNodes } from '../../storage/snapshot/frozen-nodes';
 
 export class FrozenString extends FrozenNodes {
-  readonly text: Bytes;
+  readonly textLength: number;
+  private readonly stored: Bytes;
+  private readonly isCompressed: boolean;
 
-  constructor(source: FrozenSource, { buffer, start, end }: Bytes) {
-    const pages = Uint32Array.from({ length: Math.ceil((end - start) / STRING_PAGE_BYTES) }, (_, i) => i);
+  constructor(source: FrozenSource) {
+    const { records } = source.keyspace;
+    const textLength = records.valueLength(source.record);
+    const pages = Uint32Array.from({ length: Math.ceil(textLength / STRING_PAGE_BYTES) }, (_, i) => i);
     // As commands, the last page comes first, so that the receiver allocates the string once.
     if (source.format.writesCommands === true) pages.reverse();
     super(source, pages);
-    this.text = new Bytes(buffer, start, end);
+    this.textLength = textLength;
+    this.stored = records.stored(source.record, new Bytes());
+    this.isCompressed = records.isCompressed(source.record);
+  }
+
+  /** A change gives a compressed string another record. */
+  override nodeChanging(page: number): void {
+    if (!this.isCompressed) super.nodeChanging(page);
   }
 
   protected override bytesOf(page: number, into: Bytes): Bytes {
-    const { buffer, start, end } = this.text;
-    return into.set(buffer, start + page * STRING_PAGE_BYTES, Math.min(end, start + (page + 1) * STRING_PAGE_BYTES));
+    const { buffer, start, end } = this.stored;
+    const from = page * STRING_PAGE_BYTES;
+    const to = Math.min(this.textLength, from + STRING_PAGE_BYTES);
+    if (!this.isCompressed) return into.set(buffer, start + from, start + to);
+    return this.keyspace.records.compressed.readRange(this.root, into.set(buffer, start, end), from, to);
   }
 
   protected override writeNode(out: Output, bytes: Bytes): void {

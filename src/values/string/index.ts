@@ -50,8 +50,8 @@ export const stringType = valueType({
   },
   writeCommands: ({ keyView, text }, out) => writeSet(out, keyView, text),
   parts: {
-    freeze: ({ text }, _limits, source) => new FrozenString(source, text),
-    encodeHead: (writer, value) => writer.length((value as FrozenString).text.length),
+    freeze: (_value, _limits, source) => new FrozenString(source),
+    encodeHead: (writer, value) => writer.length((value as FrozenString).textLength),
     encode: (writer, _value, _name, page) => writer.raw(page),
     writeCommands(out, key, _name, page, offset) {
       beginPart(out, SETRANGE, key, 2);

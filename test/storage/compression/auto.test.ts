@@ -2,8 +2,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test, vi } from 'vitest';
-import { MIB } from '../../../src/base';
-import { CompressionDriver } from '../../../src/nodes/server/memory/compression';
+import { Bytes, MIB } from '../../../src/base';
+import { CompressionDriver, compressionFields } from '../../../src/nodes/server/memory/compression';
 import { infoField } from '../../../src/parts/metrics';
 import type { ReplicaFeed } from '../../../src/parts/replication';
 import { RdbLoader } from '../../../src/storage';
@@ -194,20 +194,6 @@ test.each([
   expect([values.count, density >= least, density <= most]).toEqual([0, true, true]);
 });
 
-test.each([
-  ['on >x ~app:* +@all', false],
-  ['on >x %W~* +@all', false],
-  ['off ~app:* +@all', true],
-  ['on >x +info', true],
-  ['on >x %R~* +@read', true],
-])('beside a user with the rules %s, it compresses: %s', (rules, compresses) => {
-  const { fill, pass, say, values } = start();
-  say(`ACL SETUSER other ${rules}`);
-  fill(2 * FULL);
-  pass();
-  expect(values.count > 0).toBe(compresses);
-});
-
 test.each([true, false])('it compresses only if its replica has the same codec: %s', (knowsCodec) => {
   const { fill, node, values } = start();
   node.replication.feeds.all.push({ knowsCodec } as ReplicaFeed);
@@ -216,25 +202,50 @@ test.each([true, false])('it compresses only if its replica has the same codec: 
   expect(values.count > 0).toBe(knowsCodec);
 });
 
-test('the first tenant makes the values plain', () => {
-  const { fill, node, pass, values } = start();
-  fill(0.8 * FULL);
+test.each<[string, (parts: ReturnType<typeof start>) => unknown, obstacle: string | undefined]>([
+  ['a user', ({ say }) => say('ACL SETUSER panel on >example ~panel:* +@all'), undefined],
+  ['a user of the same keys', ({ say }) => say('ACL SETUSER app on >example ~*new* +@all'), undefined],
+  ['a tenant', ({ node }) => node.ensureQuotas().count('ada:'), undefined],
+  ['a Redis replica', ({ node }) => node.replication.feeds.all.push({ knowsCodec: false } as ReplicaFeed), 'replica'],
+  [
+    'a full disk',
+    ({ node }) =>
+      vi.spyOn(node.diskSpace, 'shares', 'get').mockReturnValue({ ...node.diskSpace.shares, plainBytesMax: 0 }),
+    'disk',
+  ],
+])('a store of constant size goes on fitting beside %s', (_, change, obstacle) => {
+  const parts = start({ maxmemory: '2mb' });
+  const { fill, node, pass, say } = parts;
+  fill(5 * FULL);
   pass();
-  expect(values.count).toBeGreaterThan(0);
-  node.ensureQuotas().count('ada:');
-  pass(5);
-  expect(values.count).toBe(0);
+  change(parts);
+  pass();
+  for (let i = 0; i < 5 * FULL; i++) {
+    say(`DEL k${i}`);
+    if (say(`SET new${i}`, documentOf(-i)) !== '+OK\r\n') expect.fail(`key ${i} is refused`);
+    if (i % FULL === 0) pass(1);
+  }
+  const more = fill(2 * FULL, documentOf, 'more');
+  pass();
+  const fields = compressionFields(node);
+  node.replication.feeds.all.length = 0;
+  expect([fields.slotcache_compression_obstacle, more === 2 * FULL]).toEqual([obstacle, obstacle === undefined]);
 });
 
-test('if they would not fit then, they stay, and only new keys are plain', () => {
-  const { fill, node, pass, say, values } = start();
-  fill(2 * FULL);
-  pass();
-  node.ensureQuotas().count('ada:');
-  pass();
-  expect([fill(2 * FULL), fill(100, documentOf, 'ada:')]).toEqual([2 * FULL, 100]);
-  pass();
-  expect([values.count, infoField(say('INFO memory'), 'slotcache_compression')]).toEqual([2 * FULL, 'kept']);
+test('users and tenants share no dictionary, unless they share their keys', () => {
+  const { fill, node, pass, say, values } = start({ maxmemory: '8mb', 'value-compression': 'yes' });
+  for (const rules of ['ada ~ada:*', 'bob ~bob:* ~*:public:*', 'eve ~bob:*', 'viewer ~x:* %R~*'])
+    say(`ACL SETUSER ${rules} on`);
+  node.ensureQuotas().count('team:');
+  const prefixes = ['ada:', 'bob:', 'ada:public:', 'team:', 'x:', 'y:', 'bob:more:'];
+  for (const prefix of prefixes) fill(200, documentOf, prefix);
+  pass(5);
+  const { records } = node.keyspace;
+  const ids = prefixes.map((prefix) => {
+    const record = node.keyspace.database(0).peek(Bytes.of(`${prefix}199`));
+    return values.dictionaryOf(records.stored(record, new Bytes())).id;
+  });
+  expect(ids).toEqual([1, 2, 3, 4, 5, 5, 2]);
 });
 
 test('it stops where two snapshots would no longer fit the disk', () => {

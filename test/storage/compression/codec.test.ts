@@ -3,7 +3,6 @@ import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { sum } from '../../../src/base';
 import { compress, decompress, VALUE_BYTES_MAX } from '../../../src/storage/compression/codec';
-import { HEADER_BYTES } from '../../../src/storage/compression/compressed-values';
 import { Dictionary } from '../../../src/storage/compression/dictionary';
 import { ESCAPE, prefixCodeOf, SYMBOL_BITS, SYMBOLS } from '../../../src/storage/compression/prefix-code';
 import { SPARE_BYTES, Vocabulary } from '../../../src/storage/compression/vocabulary';
@@ -11,6 +10,7 @@ import { rounds } from '../../rounds';
 import { bytes } from '../store';
 import { documentOf, noiseOf } from './values';
 
+const HEADER_BYTES = 4;
 const NOISE = noiseOf(1, 100_000);
 /** The lengths at which a field needs another bit, or a value is as long as it may be. */
 const length = fc.oneof(fc.nat(40), fc.integer({ min: 255, max: 295 }), fc.constantFrom(8191, 8192, VALUE_BYTES_MAX));
@@ -25,15 +25,15 @@ const value = fc.array(piece, { maxLength: 12 }).map((pieces) => pieces.join('')
 /** Compresses the texts in turn, closes the dictionary, and expects them back. Returns their compressed lengths. */
 function roundTrip(texts: readonly string[], dictionary: Dictionary, takesSamples: boolean): number[] {
   const stored = texts.map((text) => {
-    const record = Buffer.concat([Buffer.alloc(HEADER_BYTES, 255), compress(bytes(text), dictionary).copy()]);
+    const record = compress(bytes(text), dictionary).copy();
     if (takesSamples) dictionary.learn(bytes(text), Infinity);
     return new DataView(record.buffer, record.byteOffset, record.length);
   });
   dictionary.close();
   const wrong = texts.findIndex((text, i) => {
-    const target = new ArrayBuffer(text.length + SPARE_BYTES);
-    decompress(stored[i], stored[i].byteLength, dictionary, new DataView(target), text.length);
-    return Buffer.from(target).toString('latin1', 0, text.length) !== text;
+    const target = new ArrayBuffer(i + text.length + SPARE_BYTES);
+    decompress(stored[i], stored[i].byteLength, dictionary, new DataView(target), i, text.length);
+    return Buffer.from(target).toString('latin1', i, i + text.length) !== text;
   });
   expect(wrong).toBe(-1);
   return stored.map(({ byteLength }) => byteLength - HEADER_BYTES);

@@ -13,7 +13,8 @@ import { checkCounts, documentOf } from './values';
 
 const SPECS = commands.all.filter(
   ({ family, keyLayout, name }) =>
-    /^(string|bitmap|hyperloglog|hash|generic|expire)$/.test(family) &&
+    /^(string|bitmap|hyperloglog|hash|generic|expire|list|set|sorted-set|stream)$/.test(family) &&
+    !/^B[LRZ]/.test(name) &&
     keyLayout.specs.length > 0 &&
     name !== 'MIGRATE',
 );
@@ -27,21 +28,52 @@ const OTHERS: readonly Sentence[] = [
   ['EVAL', "redis.call('SET', '{t}s1', ARGV[1]) return redis.call('MGET', '{t}s1', '{t}s2')", '0', documentOf(1)],
 ];
 
+const JSON_LINES = [
+  'JSON.SET {t}j $ {} NX',
+  'JSON.GET {t}j',
+  'JSON.GET {t}j $.#',
+  'JSON.DEL {t}j $.#',
+  'JSON.OBJKEYS {t}j',
+  'COPY {t}j {t}j2 REPLACE',
+  'JSON.NUMINCRBY {t}j $.#.* 1',
+  'JSON.ARRINSERT {t}j $.# 1 7',
+  'JSON.ARRPOP {t}j $.# 0',
+  'JSON.STRAPPEND {t}j $.#[*] "more"',
+];
+
 function sentenceOf(random: Random): Sentence {
   const chance = random.fraction();
   if (chance < 0.05) return one(random, OTHERS);
-  if (chance > 0.2) return randomSentence(random, one(random, SPECS));
-  return [
-    'SET',
-    one(random, KEYS_OF.string),
-    documentOf(random.below(1e6), 1 + random.below(3)).slice(random.below(550)),
-  ];
+  if (chance > 0.4) return randomSentence(random, one(random, SPECS));
+  const text = documentOf(random.below(300), 1 + random.below(3));
+  const end = text.slice(random.below(550));
+  const name = `m${random.below(40)}`;
+  return one(random, [
+    ['SET', one(random, KEYS_OF.string), end],
+    ['HSET', one(random, KEYS_OF.hash), name, end],
+    [one(random, ['LPUSH', 'RPUSH']), one(random, KEYS_OF.list), end, name],
+    ['SADD', one(random, KEYS_OF.set), text],
+    ['ZADD', one(random, KEYS_OF['sorted-set']), String(random.below(3)), text],
+    ['XADD', one(random, KEYS_OF.stream), '*', name, end],
+    [
+      'JSON.SET',
+      '{t}j',
+      random.below(20) === 0 ? '$' : `$.${name}`,
+      one(random, [text, `[${text},"${'long '.repeat(300)}"]`]),
+    ],
+    one(random, JSON_LINES).replace('#', name).split(' '),
+  ]);
 }
 
 test.each(seedsUpTo(rounds(1, 24)))('random commands, seed %i', (seed) => {
   const random = new Random(seed);
   const twins = [0, 1].map(() => {
-    const server = new JournaledNode(seed, { 'notify-keyspace-events': 'KEA', 'proto-max-bulk-len': '4mb' });
+    const server = new JournaledNode(seed, {
+      'notify-keyspace-events': 'KEA',
+      'proto-max-bulk-len': '4mb',
+      'list-max-listpack-size': seed % 2 === 0 ? '-2' : '4',
+      'stream-node-max-entries': '4',
+    });
     const { keyspace } = server.node;
     return { server, keyspace, client: server.client(), listener: server.client() };
   });
@@ -67,5 +99,6 @@ test.each(seedsUpTo(rounds(1, 24)))('random commands, seed %i', (seed) => {
     same('the events', ({ listener }) => listener.say('PING'));
   }
   same('the journal', ({ server }) => server.taken().toString('latin1'));
-  expect(twins[0].keyspace.records.compressed.decompressions).toBeGreaterThan(300);
+  expect(twins[0].keyspace.records.compressed.partCount).toBeGreaterThan(0);
+  expect(twins[0].keyspace.records.compressed.decompressions).toBeGreaterThan(100);
 });

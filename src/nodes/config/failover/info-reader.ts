@@ -79,6 +79,8 @@ export interface NodeInfo {
     readonly savedBytesMax: number;
     /** The memory that a plain byte took when it last compressed all values; null if it does not know. */
     readonly density: number | null;
+    /** What keeps it from saving more; '' if nothing does. */
+    readonly obstacle?: string;
   };
   /** The settings of the cluster for which its flags or its file have other values. */
   readonly overridden?: readonly string[];
@@ -262,13 +264,14 @@ function settingsOf(word: (name: string) => string, announcement = ''): Partial<
   const setting = word('slotcache_auto_compression') === '1' ? 'auto' : word('slotcache_value_compression');
   const density = Number(word('slotcache_compression_density')) || null;
   const savedBytes = wholeNumber(word('slotcache_compression_saved_bytes'), 0);
+  const obstacle = word('slotcache_compression_obstacle');
   return {
     ...(ANNOUNCEMENT.test(announcement) && { announcement }),
     hasLog: word('aof_enabled') === '1',
     policy: word('maxmemory_policy'),
     ...(word('slotcache_room') !== '' && { room: word('slotcache_room') }),
     ...(setting !== '' && {
-      compression: { setting, savedBytes, savedBytesMax: savedBytesMaxIn(word), density },
+      compression: { setting, savedBytes, savedBytesMax: savedBytesMaxIn(word), density, obstacle },
       overridden: word('slotcache_overridden').split(' '),
     }),
   };

@@ -75,9 +75,27 @@ export function* memberFindings(
   }
 }
 
+const COMPRESSION_OBSTACLES = new Map<string, [cause: string, remedy: string]>([
+  ['disk', ['It compresses no further data, because its disk could not hold their files.', 'Enlarge its disk.']],
+  [
+    'replica',
+    [
+      'It compresses no further data, because a replica is a Redis or an older release, and could not hold them.',
+      'Upgrade or remove that replica.',
+    ],
+  ],
+  [
+    'setting',
+    [
+      'Its data fit only compressed, but value-compression is no, so they grow with each write.',
+      'Set value-compression to auto.',
+    ],
+  ],
+]);
+
 function* masterFindings(
   subject: Subject,
-  { memory, report }: NodeInfo,
+  { compression, memory, report }: NodeInfo,
   outage: MakeFinding,
   doing: string | null,
 ): Iterable<Finding> {
@@ -95,6 +113,9 @@ function* masterFindings(
       `It uses ${percentText(share)} of its maxmemory, and can evict nothing.`,
       MORE_MEMORY,
     );
+  const obstacle = COMPRESSION_OBSTACLES.get(compression?.obstacle ?? '');
+  // A cache only holds fewer keys for it.
+  if (obstacle !== undefined && share > 0) yield about(subject).warning('compression-limited', ...obstacle);
 }
 
 function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean, doing: string | null): Iterable<Finding> {

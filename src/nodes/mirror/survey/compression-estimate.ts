@@ -1,12 +1,22 @@
 /**
  * Estimates what `value-compression` would save: a sample of the keys is stored in a keyspace of its own, and really compressed.
  *
- * Only keys that can be compressed are in the sample. The others count with their present size, because a few large ones can
- * outweigh all the rest, and no sample would find them.
+ * A long string is represented by its beginning, and a large collection by some of its elements. Keys that the sample
+ * does not stand for count with their present size, because a few large ones can outweigh all the rest.
  */
-import { Bytes, MIB, nextTurn, sum, type World } from '../../../base';
+import { Bytes, KIB, MIB, nextTurn, sum, type World } from '../../../base';
 import type { CommandArgument, Reply } from '../../../resp';
-import { COMPRESSED_BYTES_MAX, Dumps, forEachKey, memoryUsage, NO_EXPIRY, RdbLoader, Strings } from '../../../storage';
+import {
+  forEachKey,
+  memoryUsage,
+  NO_EXPIRY,
+  RdbLoader,
+  Strings,
+  WIDE_HASH_BYTES_MAX,
+  type Address,
+  type Database,
+  type Keyspace,
+} from '../../../storage';
 import { Hash, StandardKeyspace } from '../../../values';
 
 const SAMPLE_BYTES = 12 * MIB;
@@ -16,6 +26,8 @@ const LOADED_PIECE_BYTES = MIB;
 const STEPS_PER_TURN = 512;
 const DATABASES_MAX = 65_536;
 const MEASURED_ELEMENTS = 64;
+/** No more is read of one key, as far as the sizes of its elements are known. */
+const TEXT_BYTES_MAX = 32 * KIB;
 
 /** The sizes are those of the data in data nodes. */
 export interface CompressionEstimate {
@@ -37,49 +49,83 @@ export function sumOfEstimates(parts: readonly CompressionEstimate[]): Compressi
   };
 }
 
+/** Some values of the sample, their plain size, and the bytes that they stand for. */
+interface Specimen {
+  readonly database: Database;
+  readonly names: readonly Bytes[];
+  readonly bytes: number;
+  weight: number;
+}
+
 class Sample {
-  readonly keyspace: StandardKeyspace;
+  private readonly keyspace: StandardKeyspace;
+  private readonly specimens: Specimen[] = [];
+  private count = 0;
 
   constructor(private readonly world: World) {
     this.keyspace = new StandardKeyspace({ databases: DATABASES_MAX, random: world.random });
   }
 
-  /** Adds a string, or the fields and values of a hash. Returns its size. */
-  add(index: number, name: Buffer, value: Buffer | readonly Buffer[]): number {
+  /** Adds each text as a string, or all as the fields and values of one hash. */
+  add(index: number, name: Uint8Array, texts: readonly Uint8Array[], isHash = false): Specimen {
     const database = this.keyspace.database(index);
-    const key = new Bytes(name);
-    database.delete(key);
-    if (Buffer.isBuffer(value)) {
-      new Strings(this.keyspace).set(database, key, new Bytes(value), NO_EXPIRY);
-    } else {
+    const isWhole = isHash || texts.length === 1;
+    const names = isWhole ? [new Bytes(name)] : texts.map(() => Bytes.of(`\0${this.count++}`));
+    database.delete(names[0]);
+    if (isHash) {
       const hash = new Hash(this.keyspace);
-      hash.open(database, key, 0);
-      for (let i = 0; i < value.length; i += 2) hash.set(new Bytes(value[i]), new Bytes(value[i + 1]));
+      hash.open(database, names[0], 0);
+      for (let i = 0; i < texts.length; i += 2) hash.set(new Bytes(texts[i]), new Bytes(texts[i + 1]));
+    } else {
+      const strings = new Strings(this.keyspace);
+      texts.forEach((text, i) =>
+        strings.set(database, names[i], new Bytes(text.subarray(0, TEXT_BYTES_MAX)), NO_EXPIRY),
+      );
     }
-    return memoryUsage(this, database, database.peek(key), MEASURED_ELEMENTS);
+    const bytes = this.bytesOf(database, names);
+    this.specimens.push({ database, names, bytes, weight: bytes });
+    return this.specimens.at(-1)!;
   }
 
   /** Returns what would be saved of so many plain bytes of each database. The sample is empty afterwards. */
   async savingOf(plainBytes: ReadonlyMap<number, number>): Promise<number> {
     const { compression } = this.keyspace;
-    const before = [...plainBytes.keys()].map((index) => this.bytesOf(index));
     compression.turn(true);
     for (let steps = 0; !compression.run(() => ++steps % STEPS_PER_TURN === 0);) await nextTurn(this.world.timers);
     compression.measure();
-    const saved = [...plainBytes].map(
-      ([index, bytes], i) => before[i] && bytes * (1 - this.bytesOf(index) / before[i]),
-    );
-    const saving = Math.max(0, sum(saved) - compression.converter.memoryBytes);
+    const byDatabase = Map.groupBy(this.specimens, ({ database }) => database.index);
+    const saved = [...byDatabase].map(([index, specimens]) => {
+      const gain = sum(
+        specimens,
+        ({ bytes, database, names, weight }) => weight * (1 - this.bytesOf(database, names) / bytes),
+      );
+      return (plainBytes.get(index)! * gain) / sum(specimens, ({ weight }) => weight);
+    });
+    const saving = Math.max(0, sum(saved) - compression.converter.learners.memoryBytes);
     this.keyspace.flushAll();
     return Math.round(saving);
   }
 
-  private bytesOf(index: number): number {
-    const database = this.keyspace.database(index);
-    let bytes = 0;
-    forEachKey(database, (record) => (bytes += memoryUsage(this, database, record, MEASURED_ELEMENTS)));
-    return bytes;
+  private bytesOf(database: Database, names: readonly Bytes[]): number {
+    return sum(names, (name) =>
+      memoryUsage({ keyspace: this.keyspace }, database, database.peek(name), MEASURED_ELEMENTS),
+    );
   }
+}
+
+/** The value of a record, or some elements of its collection. */
+function textsOf(keyspace: Keyspace, database: Database, record: Address): Uint8Array[] {
+  const { records, types } = keyspace;
+  if (!records.hasRoot(record))
+    return [records.valueRange(record, 0, Math.min(records.valueLength(record), TEXT_BYTES_MAX), new Bytes()).copy()];
+  const texts: Uint8Array[] = [];
+  let bytes = 0;
+  for (const element of types.of(record).elements(types.open(database, record), (text) => text.toLatin1())) {
+    texts.push(Buffer.from(element, 'latin1'));
+    bytes += element.length;
+    if (bytes >= TEXT_BYTES_MAX || texts.length === MEASURED_ELEMENTS) break;
+  }
+  return texts;
 }
 
 /** Reads the whole file, a piece at a time. @throws CacheError BAD_RDB, FILE_FAILED */
@@ -87,8 +133,6 @@ export async function estimateFile(world: World, path: string): Promise<Compress
   const file = world.files.open(path);
   const keyspace = new StandardKeyspace({ databases: DATABASES_MAX, random: world.random });
   const sample = new Sample(world);
-  const from = new Dumps(keyspace);
-  const to = new Dumps(sample.keyspace);
   const eligibleBytes = new Map<number, number>();
   const total = { keys: 0, sampledKeys: 0, plainBytes: 0 };
   try {
@@ -101,14 +145,16 @@ export async function estimateFile(world: World, path: string): Promise<Compress
           const bytes = memoryUsage({ keyspace }, database, record, MEASURED_ELEMENTS);
           total.keys++;
           total.plainBytes += bytes;
-          if (!keyspace.compression.converter.isEligible(record)) return;
+          const { compression, records } = keyspace;
+          if (!compression.converter.isEligible(record) && !records.hasRoot(record)) return;
+          // A large key is more likely to be taken, and counts for less then.
+          const chance = Math.min(1, (SAMPLE_BYTES / expectedBytes) * Math.max(1, bytes / TEXT_BYTES_MAX));
+          const texts = world.random.fraction() < chance ? textsOf(keyspace, database, record) : null;
+          if (texts?.length === 0) return;
           eligibleBytes.set(database.index, (eligibleBytes.get(database.index) ?? 0) + bytes);
-          if (world.random.fraction() * expectedBytes > SAMPLE_BYTES) return;
+          if (texts === null) return;
           total.sampledKeys++;
-          to.open(new Bytes(from.dump(database, record, false)));
-          to.restore(COMPRESSED_BYTES_MAX);
-          to.store(sample.keyspace.database(database.index), keyspace.records.key(record, new Bytes()), NO_EXPIRY);
-          to.discard();
+          sample.add(database.index, records.key(record, new Bytes()).copy(), texts).weight = bytes / chance;
         });
       }
       await nextTurn(world.timers);
@@ -137,25 +183,24 @@ export async function estimateServer(
   let unexplainedBytes = server.bytes;
   for (const [database, count] of server.keys) {
     const share = (server.share * count) / keys;
-    const seen = { keys: 0, ownBytes: 0, theirBytes: 0, otherBytes: 0 };
+    const seen = { keys: 0, sampledBytes: 0, ownBytes: 0, theirBytes: 0, otherBytes: 0 };
     await send([['SELECT', database]]);
     let cursor = '0';
     do {
       const [page] = await send([['SCAN', cursor, 'COUNT', PAGE_KEYS]]);
       if (!Array.isArray(page) || !Array.isArray(page[1])) return null;
       cursor = String(page[0]);
-      for (const { bytes, name, value } of await readKeys(
-        send,
-        page[1].filter((key) => Buffer.isBuffer(key)),
-        tellsSizes,
-      )) {
-        const ownBytes = value === null ? 0 : sample.add(database, name, value);
+      const names = page[1].filter((key) => Buffer.isBuffer(key));
+      for (const { bytes, isHash, isWhole, name, texts } of await readKeys(send, names, tellsSizes)) {
+        const specimen = texts.length === 0 ? null : sample.add(database, name, texts, isHash);
+        if (specimen !== null && !isWhole) specimen.weight = bytes;
         seen.keys++;
-        seen.ownBytes += ownBytes;
-        seen.theirBytes += Math.max(bytes, ownBytes);
-        if (value === null) seen.otherBytes += bytes;
+        seen.sampledBytes += specimen?.bytes ?? 0;
+        seen.ownBytes += specimen?.weight ?? 0;
+        seen.theirBytes += Math.max(bytes, specimen?.weight ?? 0);
+        if (specimen === null) seen.otherBytes += bytes;
       }
-    } while (cursor !== '0' && seen.keys < SAMPLE_KEYS * share && seen.ownBytes < SAMPLE_BYTES * share);
+    } while (cursor !== '0' && seen.keys < SAMPLE_KEYS * share && seen.sampledBytes < SAMPLE_BYTES * share);
     const scale = seen.keys && count / seen.keys;
     sampledKeys += seen.keys;
     eligibleBytes.set(database, scale * seen.ownBytes);
@@ -168,20 +213,40 @@ export async function estimateServer(
   return sampledKeys === 0 && keys > 0 ? null : { keys, sampledKeys, plainBytes, compressedBytes };
 }
 
-/** `value` is null if it cannot be compressed, and `bytes` is 0 if the server does not tell. No long value is read. */
+/** By type: the commands that count the elements of a key, and that read so many of them. */
+const READERS = new Map<string, [count: string, read: (name: Buffer, count: number) => CommandArgument[]]>([
+  ['hash', ['HLEN', (name, count) => ['HRANDFIELD', name, count, 'WITHVALUES']]],
+  ['list', ['LLEN', (name, count) => ['LRANGE', name, 0, count - 1]]],
+  ['set', ['SCARD', (name, count) => ['SRANDMEMBER', name, count]]],
+  ['zset', ['ZCARD', (name, count) => ['ZRANGE', name, 0, count - 1]]],
+  ['stream', ['XLEN', (name, count) => ['XRANGE', name, '-', '+', 'COUNT', count]]],
+]);
+
+const buffersIn = (reply: unknown): Buffer[] => [reply].flat(3).filter((each) => Buffer.isBuffer(each));
+
+/** `texts` is empty if nothing was read, and `bytes` is 0 if the server does not tell. No long value is read. */
 async function readKeys(send: Send, names: readonly Buffer[], tellsSizes: boolean) {
   const types = (await send(names.map((name) => ['TYPE', name]))).map(String);
   const sizes = tellsSizes ? (await send(names.map((name) => ['MEMORY', 'USAGE', name]))).map(Number) : [];
-  const values = await send(
+  const counts = (await send(names.map((name, i) => [READERS.get(types[i])?.[0] ?? 'EXISTS', name]))).map(Number);
+  const isSmallHash = (i: number): boolean => types[i] === 'hash' && sizes[i] <= WIDE_HASH_BYTES_MAX;
+  const replies = await send(
     names.map((name, i) => {
-      if (types[i] === 'string') return ['GETRANGE', name, 0, COMPRESSED_BYTES_MAX];
-      return types[i] === 'hash' && sizes[i] <= COMPRESSED_BYTES_MAX ? ['HGETALL', name] : ['EXISTS', name];
+      if (types[i] === 'string') return ['GETRANGE', name, 0, TEXT_BYTES_MAX];
+      if (isSmallHash(i)) return ['HGETALL', name];
+      const count = Math.min(MEASURED_ELEMENTS, Math.floor((TEXT_BYTES_MAX * counts[i]) / sizes[i]));
+      return (count > 0 ? READERS.get(types[i])?.[1](name, count) : null) ?? ['EXISTS', name];
     }),
   );
   return names.map((name, i) => {
-    const value = values[i];
-    const isString = Buffer.isBuffer(value) && value.length <= COMPRESSED_BYTES_MAX;
-    const isHash = Array.isArray(value) && value.length > 0 && value.every((each) => Buffer.isBuffer(each));
-    return { name, bytes: sizes[i] || 0, value: isString || isHash ? (value as Buffer | Buffer[]) : null };
+    const reply = replies[i];
+    const isWhole = isSmallHash(i) || (Buffer.isBuffer(reply) && reply.length <= TEXT_BYTES_MAX);
+    const all = isWhole || sizes[i] > 0 ? buffersIn(reply) : [];
+    // Lists and streams are compressed by nodes of many elements. The names of fields stay plain.
+    const isJoined = all.length > 0 && (types[i] === 'list' || types[i] === 'stream');
+    const texts = isJoined
+      ? [Buffer.concat(all)]
+      : all.filter((_, at) => isWhole || types[i] !== 'hash' || at % 2 === 1);
+    return { name, bytes: sizes[i] || 0, texts, isWhole, isHash: isSmallHash(i) };
   });
 }

@@ -5,19 +5,17 @@
  * its journal whether it compresses, and whoever reads those *inherits* that. A replica does what its master does. A master
  * keeps what it has inherited until the values fit plain, or `value-compression` is given, or `auto` has a limit to go by.
  *
- * For `auto`, this file also says what the keyspace cannot know: whether time is spare, how large the files may become,
- * and whether users may distrust each other. A user could learn from the size of a guess whether other keys contain it.
+ * For `auto`, this file also says what the keyspace cannot know: whether time is spare, and what the disk and the replicas allow.
  */
-import { MIB } from '../../../base';
-import { User } from '../../../parts/acl';
+import { MIB, realClock } from '../../../base';
 import { fixed, type Fields } from '../../../parts/metrics';
 import type { Sample } from '../../../parts/prometheus';
-import { routesOutside, type ClusterView } from '../../../slots';
-import { COMPRESSED_FIELD } from '../../../storage';
+import { routesOutside } from '../../../slots';
+import { AMPLE_SHARE, COMPRESSED_FIELD, isCompressing } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { writeNote } from '../moves/notes';
 import { dataLimitBytes } from '../settings/memory-limit';
-import { storedTenants } from '../tenants/tenant-file';
+import { CompressionScopes } from './compression-scopes';
 
 /** A node lacks time if its turns take this share of the time. Most of the kernel's work for them comes on top. */
 const BUSY_SHARE = 0.3;
@@ -27,15 +25,15 @@ const BUSY_WINDOW_MS = 300;
 const LIMIT_BYTES_MIN = MIB;
 const UNLIMITED_BYTES = MIB * MIB;
 
-/** Whether the cluster has a user with limited keys, by view. */
-const confinesUsers = new WeakMap<ClusterView, boolean>();
-
 export function bindCompression(node: DataNode): void {
   const { keyspace, memory, settings, world } = node;
   const { compression } = keyspace;
+  const scopes = new CompressionScopes(node);
   compression.attach({
     limitBytes: () => dataLimitBytes(settings.values, memory.account.limitBytes),
     savedBytesMax: () => savedBytesMaxOf(node),
+    scopeOf: (key) => scopes.of(key),
+    usesThreads: world.clock === realClock,
     clockMs: world.clock.monotonicMs,
   });
   compression.turn(settings.values['value-compression']);
@@ -45,23 +43,24 @@ export function bindCompression(node: DataNode): void {
 
 function savedBytesMaxOf(node: DataNode): number {
   const { maxmemory } = node.settings.values;
-  if (maxmemory < LIMIT_BYTES_MIN || hasDistrust(node)) return 0;
-  // A Redis or an older release would need more memory for the same data, and would evict them after a failover.
-  if (node.replication.feeds.all.some((feed) => !(feed.knowsCodec || feed.isObserver || feed.wantsOnlySnapshot)))
-    return 0;
+  if (maxmemory < LIMIT_BYTES_MIN || hasPlainReplica(node)) return 0;
   // Plain values can still fill the memory when compression has stopped.
   return Math.max(0, node.diskSpace.shares.plainBytesMax - maxmemory);
 }
 
-function hasDistrust(node: DataNode): boolean {
-  const { controlPlane, persistence, quotas, users } = node;
-  if (quotas !== null || users.isAnyConfined) return true;
-  if (persistence.isLoading && storedTenants(node).length > 0) return true;
-  const view = controlPlane?.lastView ?? null;
-  if (view === null) return false;
-  const confines = confinesUsers.get(view) ?? view.users.some((line) => User.parse(line).isConfined);
-  confinesUsers.set(view, confines);
-  return confines;
+/** A Redis or an older release would need more memory for the same data, and would evict them after a failover. */
+function hasPlainReplica({ replication }: DataNode): boolean {
+  return replication.feeds.all.some((feed) => !(feed.knowsCodec || feed.isObserver || feed.wantsOnlySnapshot));
+}
+
+/** What keeps a node from saving more, if that is not the wish of its operator. */
+function obstacleOf(node: DataNode): 'replica' | 'disk' | 'setting' | null {
+  const { compression, eviction } = node.keyspace;
+  const { maxmemory, 'value-compression': mode } = node.settings.values;
+  if (compression.state === 'kept') return 'setting';
+  if (mode !== 'auto' || maxmemory < LIMIT_BYTES_MIN || eviction.usedBytes < maxmemory * AMPLE_SHARE) return null;
+  if (compression.state !== 'capped' && (compression.savedBytesMax > 0 || compression.isInherited)) return null;
+  return hasPlainReplica(node) ? 'replica' : 'disk';
 }
 
 export class CompressionDriver {
@@ -118,29 +117,39 @@ export class CompressionDriver {
 
 export function* compressionSamples({ keyspace }: DataNode): Iterable<Sample> {
   const { compression, records } = keyspace;
-  yield ['slotcache_server_compressed_keys', records.compressed.count];
+  yield ['slotcache_server_compressed_keys', records.compressed.count - records.compressed.partCount];
   yield ['slotcache_server_compression_saved_bytes', compression.savedBytes];
   yield ['slotcache_server_compression_cpu_seconds_total', compression.spentMs / 1000];
 }
 
-/** The fields of INFO. A node that has never compressed has at most two, because INFO is polled often. */
-export function compressionFields({ keyspace }: DataNode): Fields {
-  const { compression, records } = keyspace;
+/** Other fields tell of a pause and of a cap. A node that compresses only what it has inherited is said to keep that. */
+function shownState({ keyspace: { compression }, settings }: DataNode): string {
+  if (!isCompressing(compression.state)) return compression.state;
+  return settings.values['value-compression'] === false && !compression.fitsPlain ? 'kept' : 'on';
+}
+
+/** The fields of INFO. A node that has never compressed has at most three, because INFO is polled often. */
+export function compressionFields(node: DataNode): Fields {
+  const { compression, records } = node.keyspace;
+  const { count, partCount } = records.compressed;
+  const obstacle = obstacleOf(node);
   const savedBytesMax = Math.floor(Math.min(UNLIMITED_BYTES, compression.savedBytesMax));
   const offer = {
     ...(savedBytesMax > 0 && { slotcache_compression_saved_bytes_max: savedBytesMax }),
     ...(compression.density !== null && { slotcache_compression_density: fixed(compression.density, 3) }),
+    ...(obstacle !== null && { slotcache_compression_obstacle: obstacle }),
   };
   if (!compression.isActive && compression.workMs === 0) return offer;
   return {
     ...offer,
-    slotcache_compression_paused: Number(compression.isPaused),
-    slotcache_compression: compression.state,
+    slotcache_compression_paused: Number(compression.state === 'paused'),
+    slotcache_compression: shownState(node),
     slotcache_compression_running: Number(compression.isBusy),
-    slotcache_compressed_keys: records.compressed.count,
+    slotcache_compressed_keys: count - partCount,
+    slotcache_compressed_parts: partCount,
     slotcache_compression_saved_bytes: compression.savedBytes,
     slotcache_compression_dictionaries: records.compressed.dictionaries.length,
-    slotcache_compression_dictionary_bytes: compression.converter.memoryBytes,
+    slotcache_compression_dictionary_bytes: compression.converter.learners.memoryBytes,
     slotcache_compression_reserved_bytes: compression.reserve.bytes,
     slotcache_compression_cpu_seconds: fixed(compression.spentMs / 1000, 6),
     slotcache_decompressions: records.compressed.decompressions,

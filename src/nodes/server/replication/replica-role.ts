@@ -22,6 +22,7 @@ import {
   memberCapability,
   BUDGET_LEVEL,
   CODEC_LEVEL,
+  FORMER_CODEC_LEVEL,
   STREAM_LEVEL,
   STREAM_PIECE_BYTES,
   TELL_END,
@@ -357,6 +358,7 @@ export class ReplicaRole implements Flushable {
       version: ANNOUNCED_VERSION,
       capabilities: [
         STREAM_LEVEL,
+        FORMER_CODEC_LEVEL,
         CODEC_LEVEL,
         TELL_END,
         BUDGET_LEVEL,

@@ -38,7 +38,7 @@ const valueCompression = single<boolean | 'auto'>(
   'auto',
   {
     takes: 'one of auto, yes, no',
-    does: 'Compresses strings and small hashes in memory, with dictionaries that the node learns from its own values. `auto`: only when they near `maxmemory`.',
+    does: 'Compresses values that are seldom used, in memory. `auto`: only when the data near `maxmemory`.',
   },
   (text) => {
     const word = text.toLowerCase();

@@ -66,8 +66,9 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
     const record = call.lookupString(1);
     if (record === WRONG) return;
     const at = Math.floor(offset / 8);
-    if (record === 0 || at >= call.stringOf(record).length) call.reply.integer(0);
-    else call.reply.integer((call.value.at(at) >>> (7 - (offset & 7))) & 1);
+    const { records } = call.keyspace;
+    if (record === 0 || at >= records.valueLength(record)) call.reply.integer(0);
+    else call.reply.integer((records.valueRange(record, at, at + 1, call.value).at(0) >>> (7 - (offset & 7))) & 1);
   },
 
   BITCOUNT(call) {

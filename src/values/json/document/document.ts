@@ -8,11 +8,12 @@
  */
 import { Bytes, copyBytes } from '../../../base';
 import { Collection } from '../../../storage/collection';
+import type { Recoder } from '../../../storage/compression/parts';
 import type { Database } from '../../../storage/database';
 import type { Keyspace } from '../../../storage/keyspace';
 import type { Address } from '../../../storage/memory/arena';
 import type { ReclaimJob } from '../../../storage/memory/reclaimer';
-import { ENCODING_RAW, ENCODING_ROOT, TYPE_FIRST_MODULE } from '../../../storage/memory/records';
+import { ENCODING_RAW, ENCODING_ROOT, TYPE_JSON } from '../../../storage/memory/records';
 import { NO_TEXT } from '../../../storage/snapshot/format';
 import { JsonParser } from '../text/parser';
 import { BACKSLASH, COLON, COMMA, OPEN_ARRAY, QUOTE, valueEnd } from '../text/syntax';
@@ -22,10 +23,11 @@ import { SHAPE, type Nodes } from './nodes';
 import { JsonReader, NONE, ROOT, type Ref } from './reader';
 import { Tree } from './tree';
 
-export const TYPE_JSON = TYPE_FIRST_MODULE + 1;
+export { TYPE_JSON };
 
 /** Eviction and snapshots judge a value by its number of elements. So much text counts as one. */
 const ELEMENT_BYTES = 40;
+const FEW_PIECES = 128;
 export const EMPTY_ARRAY = Bytes.of('[]');
 export const EMPTY_OBJECT = Bytes.of('{}');
 
@@ -44,7 +46,7 @@ export class JsonDocument extends Collection {
     readonly shape = SHAPE,
   ) {
     super(keyspace, TYPE_JSON);
-    this.tree = new Tree(keyspace, TYPE_JSON, shape);
+    this.tree = new Tree(keyspace, TYPE_JSON, shape, this);
     this.nodes = this.tree.nodes;
     this.finger = this.tree.finger;
     this.values = new JsonReader(keyspace, this.nodes, this.finger, this.tree.names);
@@ -161,6 +163,21 @@ export class JsonDocument extends Collection {
     return this.isFrozen ? Infinity : this.tree.relocate(this.relocateRoot(this.nodes.blockSize(this.root)), position);
   }
 
+  /** @internal */
+  override recode(position: number, recoder: Recoder): number {
+    return this.isFrozen ? recoder.postpone() : this.tree.recode(this.root, position, recoder);
+  }
+
+  /** @internal */
+  override recodePart(part: number, recoder: Recoder): void {
+    this.recode(part, recoder);
+  }
+
+  /** @internal */
+  override get hasFewParts(): boolean {
+    return this.nodes.valueBytes(this.root) <= FEW_PIECES * this.shape.pieceBytes;
+  }
+
   /** The copy is made from the text, so its pieces are full again. */
   duplicate(root: Address): Address {
     const { builder } = this.tree;
@@ -202,7 +219,7 @@ export class JsonDocument extends Collection {
       this.touch();
       this.tree.splice(from - finger.from, to - finger.from, text);
       this.settle();
-    } else if (text.length === to - from) {
+    } else if (text.length === to - from && !this.records.isCompressed(this.record)) {
       this.touch();
       copyBytes(text.buffer, text.start, text.end, buffer, from + shift);
     } else {

@@ -10,17 +10,14 @@ import type { Address } from '../../../storage/memory/arena';
 import { DEPTH_MAX } from '../text/syntax';
 import {
   BRANCH,
-  byteAt,
   BYTES,
   ENTRIES,
   ENTRY_BYTES,
   ENTRY_COUNT,
   ENTRY_WORDS,
-  HEAD_AT,
   HEAD_BYTES,
   LARGE,
   PARENT,
-  TEXT_AT,
   TOP,
   wordAt,
   type Nodes,
@@ -153,7 +150,7 @@ export class Finger {
     const isLarge = nodes.kind(piece) === LARGE;
     this.piece = piece;
     this.buffer = nodes.u8(piece);
-    this.shift = byteAt(piece) + (isLarge ? HEAD_AT : TEXT_AT) - start;
+    this.shift = nodes.textAt(piece) - start;
     this.from = start;
     this.to = start + nodes.get(piece, isLarge ? HEAD_BYTES : BYTES);
     this.largeStart = isLarge ? this.to - 1 : -1;

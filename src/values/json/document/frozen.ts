@@ -30,7 +30,6 @@ import {
 import { TextBuffer } from '../text/text-buffer';
 import {
   BRANCH,
-  byteAt,
   BYTES,
   CHILDREN,
   COUNT,
@@ -96,9 +95,9 @@ export class FrozenDocument extends Frozen {
 
   override nodeChanging(node: Address): void {
     if (this.kept.has(node)) return;
-    const size = this.nodes.blockSize(node);
-    this.kept.set(node, new Bytes(this.nodes.u8(node), byteAt(node), byteAt(node) + size).copy());
-    this.keptBytes += size;
+    const copy = this.nodes.plainCopy(node);
+    this.kept.set(node, copy);
+    this.keptBytes += copy.length;
   }
 
   protected writeRest(out: Output, isTimeUp: () => boolean): boolean {
@@ -252,7 +251,7 @@ export class FrozenDocument extends Frozen {
   private textOf(piece: Address): Bytes {
     const copy = this.kept.get(piece);
     const isLarge = this.kind(piece) === LARGE;
-    const start = (copy === undefined ? byteAt(piece) : 0) + (isLarge ? HEAD_AT : TEXT_AT);
+    const start = copy === undefined ? this.nodes.textAt(piece) : isLarge ? HEAD_AT : TEXT_AT;
     return new Bytes().set(copy ?? this.nodes.u8(piece), start, start + this.word(piece, isLarge ? HEAD_BYTES : BYTES));
   }
 

@@ -11,30 +11,36 @@
  *   large value   … | top of its tree | length of its head | table of names (names.ts) | head
  *   branch        … | number of children | for each child its address, bytes and count
  *
+ * A leaf or chunk may be compressed. It then has the stored length and the bytes of its text and starts, and is only read.
+ *
  * A large value is one item, and so a piece of its *owner*. Its *head* is its name, if any, and its first byte. The count
  * of a node is the number of its items, or in a string that of its bytes without escapes. The root of a document is a large
  * value without a parent.
  *
  * Invariants: no node is empty, and all pieces of a value are equally far from its top. The top may be the only piece.
  */
-import { copyBytes, type Bytes } from '../../../base';
+import { Bytes, copyBytes } from '../../../base';
+import { countPart, type Recoder } from '../../../storage/compression/parts';
 import { blockBytes, SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../../../storage/memory/arena';
 import { TABLE_ENTRY_BYTES } from '../../../storage/memory-usage';
 import { TABLE_WORDS } from '../../../storage/tables/tables';
 import { closerOf, COMMA, QUOTE } from '../text/syntax';
-import type { TextSink } from '../text/text-buffer';
+import { TextBuffer, type TextSink } from '../text/text-buffer';
 
 export const LEAF = 0;
 export const CHUNK = 1;
 export const LARGE = 2;
 export const BRANCH = 3;
 export const KIND_MASK = 3;
+const COMPRESSED = 4;
 
 /** The words of every node. */
 export const HEADER = 0;
 export const PARENT = 1;
 export const BYTES = 2;
 export const COUNT = 3;
+/** The further word of a compressed piece. */
+const STORED_BYTES = 4;
 /** The further words of a large value. */
 export const TOP = 4;
 export const HEAD_BYTES = 5;
@@ -50,6 +56,7 @@ export const ENTRY_WORDS = 3;
 /** The byte at which the text of a leaf or chunk begins, and that of a head. */
 export const TEXT_AT = 16;
 export const HEAD_AT = 4 * (TABLE + TABLE_WORDS);
+const STORED_AT = 4 * (STORED_BYTES + 1);
 export const START_BYTES = 2;
 export const START_MAX = 0xffff;
 
@@ -75,6 +82,9 @@ export function byteAt(node: Address): number {
 }
 
 export class Nodes {
+  private readonly view = new Bytes();
+  private readonly contents = new TextBuffer();
+
   constructor(private readonly arena: Arena) {}
 
   create(kind: number, sizeMin: number, bytes: number, count: number): Address {
@@ -88,10 +98,13 @@ export class Nodes {
   }
 
   free(node: Address): void {
+    if (this.isCompressed(node)) countPart(this.arena, node, this.stored(node), STORED_AT, -1);
     this.arena.free(node, this.blockSize(node));
   }
 
+  /** For a compressed piece, it is the buffer of a copy. Its positions hold only until another piece is read. */
   u8(node: Address): Uint8Array {
+    if (this.isCompressed(node)) return this.copyOf(node).buffer;
     return this.arena.u8s[node >>> SEGMENT_SHIFT];
   }
 
@@ -112,12 +125,76 @@ export class Nodes {
   }
 
   blockSize(node: Address): number {
-    return this.get(node, HEADER) & ~KIND_MASK;
+    return this.get(node, HEADER) & ~(KIND_MASK | COMPRESSED);
   }
 
   /** Returns where the text or the head of a piece begins in `u8(piece)`. */
   textAt(piece: Address): number {
+    if (this.isCompressed(piece)) return this.copyOf(piece).start;
     return byteAt(piece) + (this.kind(piece) === LARGE ? HEAD_AT : TEXT_AT);
+  }
+
+  // ── compressed pieces ────────────────────────────────────────────────────────────────────────────────────────
+
+  isCompressed(node: Address): boolean {
+    return (this.get(node, HEADER) & COMPRESSED) !== 0;
+  }
+
+  /** Returns a new leaf or chunk in the form that the recoder wants, or 0. The caller must free the old one. */
+  recode(piece: Address, part: number, recoder: Recoder): Address {
+    const wasCompressed = this.isCompressed(piece);
+    const stored = wasCompressed ? this.stored(piece) : this.contentsOf(piece);
+    const recoded = recoder.recode(part, piece, stored, wasCompressed, false);
+    if (recoded === null) return 0;
+    const { buffer, start, end, length } = recoded.bytes;
+    const textBytes = this.get(piece, BYTES);
+    const at = recoded.isCompressed ? STORED_AT : TEXT_AT;
+    const made = this.create(this.kind(piece), at + length, textBytes, this.get(piece, COUNT));
+    const u8 = this.u8(made);
+    this.set(made, PARENT, this.get(piece, PARENT));
+    if (recoded.isCompressed) {
+      this.set(made, HEADER, this.get(made, HEADER) | COMPRESSED);
+      this.set(made, STORED_BYTES, length);
+      copyBytes(buffer, start, end, u8, byteAt(made) + at);
+      countPart(this.arena, made, this.stored(made), at, 1);
+    } else {
+      copyBytes(buffer, start, start + textBytes, u8, byteAt(made) + at);
+      copyBytes(buffer, start + textBytes, end, u8, byteAt(made) + this.blockSize(made) - (length - textBytes));
+    }
+    return made;
+  }
+
+  /** Copies a node as it would be plain. Of a compressed piece, only the words and the text are copied. */
+  plainCopy(node: Address): Uint8Array {
+    const u8 = this.arena.u8s[node >>> SEGMENT_SHIFT];
+    if (!this.isCompressed(node)) return new Bytes(u8, byteAt(node), byteAt(node) + this.blockSize(node)).copy();
+    this.contents.clear().bytes(u8, byteAt(node), byteAt(node) + TEXT_AT);
+    this.contents.add(this.copyOf(node));
+    return this.contents.view().copy();
+  }
+
+  private plainSize(node: Address): number {
+    if (!this.isCompressed(node)) return this.blockSize(node);
+    return blockBytes(STORED_AT + this.arena.compressed.plainLength(this.stored(node)));
+  }
+
+  /** The text and the starts of a plain piece, without the free room between them. */
+  private contentsOf(piece: Address): Bytes {
+    const { contents } = this;
+    const end = byteAt(piece) + this.blockSize(piece);
+    const startsBytes = this.kind(piece) === LEAF ? this.get(piece, COUNT) * START_BYTES : 0;
+    contents.clear().bytes(this.u8(piece), this.textAt(piece), this.textAt(piece) + this.get(piece, BYTES));
+    contents.bytes(this.u8(piece), end - startsBytes, end);
+    return contents.view();
+  }
+
+  private stored(piece: Address): Bytes {
+    const start = byteAt(piece) + STORED_AT;
+    return this.view.set(this.arena.u8s[piece >>> SEGMENT_SHIFT], start, start + this.get(piece, STORED_BYTES));
+  }
+
+  private copyOf(piece: Address): Bytes {
+    return this.arena.compressed.read(piece, this.stored(piece));
   }
 
   // ── large values ─────────────────────────────────────────────────────────────────────────────────────────────
@@ -157,7 +234,7 @@ export class Nodes {
       this.writeValue(node, out);
       if (!omitsComma) out.byte(COMMA);
     } else {
-      const start = byteAt(node) + TEXT_AT;
+      const start = this.textAt(node);
       out.bytes(this.u8(node), start, start + this.get(node, BYTES) - (omitsComma ? 1 : 0));
     }
   }
@@ -167,7 +244,7 @@ export class Nodes {
     const bytes = this.get(node, BYTES);
     const weight = ((Math.floor((start + bytes) / step) - Math.floor(start / step)) * step) / bytes;
     if (weight === 0) return 0;
-    let sum = weight * this.blockSize(node);
+    let sum = weight * this.plainSize(node);
     if (this.kind(node) === LARGE) {
       sum += weight * this.get(node, TABLE_COUNT) * TABLE_ENTRY_BYTES;
       sum += this.memoryBytes(this.get(node, TOP), step, start + this.get(node, HEAD_BYTES));
@@ -232,7 +309,7 @@ export class Nodes {
 
   /** Returns where the start of the first item is stored in `u8(leaf)`. */
   startsAt(leaf: Address): number {
-    return byteAt(leaf) + this.blockSize(leaf) - START_BYTES;
+    return (this.isCompressed(leaf) ? this.copyOf(leaf).end : byteAt(leaf) + this.blockSize(leaf)) - START_BYTES;
   }
 
   /** Returns the offset of an item in a leaf or large value. The index after the last item gives the end. */

@@ -9,6 +9,7 @@
  * walks are notified before a node is changed or freed, except for its parent and its table, which they do not read.
  */
 import type { Bytes } from '../../../base';
+import type { PartListener, Recoder } from '../../../storage/compression/parts';
 import type { Keyspace } from '../../../storage/keyspace';
 import type { Address } from '../../../storage/memory/arena';
 import type { ReclaimJob } from '../../../storage/memory/reclaimer';
@@ -24,6 +25,7 @@ import {
   BYTES,
   CHILDREN,
   COUNT,
+  HEAD_BYTES,
   LARGE,
   LEAF,
   Nodes,
@@ -39,6 +41,10 @@ import {
 const NODES_PER_TIME_CHECK = 100;
 /** A step of the compactor covers so many bytes of the text. */
 const RELOCATED_BYTES = 32 * 1024;
+const RECODED_BYTES = 4 * 1024;
+
+/** Returns the node that takes the place of another, which may be the same. @param start the offset of its text in the step */
+type Mover = (node: Address, start: number) => Address;
 
 export class Tree {
   readonly nodes: Nodes;
@@ -51,6 +57,7 @@ export class Tree {
     private readonly keyspace: Keyspace,
     private readonly type: number,
     private readonly shape: Shape,
+    private readonly listener: PartListener,
   ) {
     this.nodes = new Nodes(keyspace.arena);
     this.finger = new Finger(this.nodes);
@@ -63,7 +70,7 @@ export class Tree {
     const { nodes } = this;
     const { piece } = this.finger;
     const growth = text.length - (to - from);
-    if (growth !== 0 && !this.fits(piece, growth)) return this.rewrite(from, to, text);
+    if (growth === 0 ? nodes.isCompressed(piece) : !this.fits(piece, growth)) return this.rewrite(from, to, text);
     this.changing(piece);
     nodes.spliceText(piece, from, to, text);
     if (growth === 0) return;
@@ -158,24 +165,45 @@ export class Tree {
 
   /** See `Collection.relocate`. A position is an offset in the text. The root may just have moved. */
   relocate(root: Address, position: number): number {
-    this.relocateBelow(root, root, -position);
-    return position + RELOCATED_BYTES < this.nodes.get(root, BYTES) ? position + RELOCATED_BYTES : Infinity;
+    const { keyspace, names, nodes } = this;
+    if (position === 0) names.relocate(root);
+    return this.step(root, position, RELOCATED_BYTES, (old, start) => {
+      const node = keyspace.arena.relocate(old, nodes.blockSize(old));
+      if (nodes.kind(node) === LARGE && start >= 0) names.relocate(node);
+      return node;
+    });
+  }
+
+  /** See `Collection.recode`. A position is an offset in the text, and so is the number of a part. */
+  recode(root: Address, position: number, recoder: Recoder): number {
+    const { nodes } = this;
+    return this.step(root, position, RECODED_BYTES, (old, start) => {
+      const kind = nodes.kind(old);
+      const made = kind === LARGE || kind === BRANCH ? 0 : nodes.recode(old, position + start, recoder);
+      if (made !== 0) nodes.free(old);
+      return made || old;
+    });
+  }
+
+  private step(root: Address, position: number, bytes: number, move: Mover): number {
+    this.moveBelow(root, root, -position, bytes, move);
+    return position + bytes < this.nodes.get(root, BYTES) ? position + bytes : Infinity;
   }
 
   /** @param start where the text of the branch or large value begins, counted from the beginning of the step */
-  private relocateBelow(parent: Address, owner: Address, start: number): void {
+  private moveBelow(parent: Address, owner: Address, start: number, bytes: number, move: Mover): void {
     const { names, nodes } = this;
     const children = parent === owner ? [nodes.get(parent, TOP)] : nodes.children(parent);
     for (const child of children) nodes.set(child, PARENT, parent);
-    if (parent === owner && start >= 0) names.relocate(owner);
+    if (parent === owner) start += nodes.get(parent, HEAD_BYTES);
     for (const old of children) {
       const end = start + nodes.get(old, BYTES);
-      if (end > 0 && start < RELOCATED_BYTES) {
-        const node = this.keyspace.arena.relocate(old, nodes.blockSize(old));
+      if (end > 0 && start < bytes) {
+        const node = move(old, start);
         const kind = nodes.kind(node);
         nodes.set(parent, parent === owner ? TOP : nodes.entryOf(parent, old), node);
         if (node !== old && kind !== BRANCH) names.moved(owner, old, node);
-        if (kind === BRANCH || kind === LARGE) this.relocateBelow(node, kind === LARGE ? node : owner, start);
+        if (kind === BRANCH || kind === LARGE) this.moveBelow(node, kind === LARGE ? node : owner, start, bytes, move);
       }
       start = end;
     }
@@ -187,13 +215,13 @@ export class Tree {
     const startsBytes = nodes.kind(piece) === LEAF ? nodes.get(piece, COUNT) * START_BYTES : 0;
     const needed = TEXT_AT + nodes.get(piece, BYTES) + startsBytes + growth;
     const size = nodes.blockSize(piece);
-    return needed <= size && 2 * needed >= size && needed <= START_MAX;
+    return !nodes.isCompressed(piece) && needed <= size && 2 * needed >= size && needed <= START_MAX;
   }
 
   /** Makes the leaf or chunk anew, with a range replaced. */
   private rewrite(from: number, to: number, text: Bytes): void {
     const { buffer, limit, piece } = this.finger;
-    const base = this.nodes.textAt(piece);
+    const base = this.finger.from + this.finger.shift;
     const changed = this.scratch.clear();
     changed.bytes(buffer, base, base + from);
     changed.add(text);
@@ -216,6 +244,7 @@ export class Tree {
   private exchange(old: Address, text: Bytes, where: 'before' | 'instead' | 'after'): void {
     const { builder, names, nodes } = this;
     const { owner } = this.finger;
+    const bytes = text.length;
     let pieces: Address[];
     try {
       pieces = text.length === 0 ? [] : builder.pieces(nodes.opener(owner), text);
@@ -227,10 +256,19 @@ export class Tree {
       this.scratch.clear();
     }
     for (const piece of pieces) names.add(owner, piece, 0);
+    this.reportPlain(bytes);
     if (where !== 'instead') return;
     names.remove(owner, old, 0, nodes.get(old, COUNT));
     this.discard(old);
     this.lowerTop(owner);
+  }
+
+  /** Later changes may shift the new text away from these offsets. */
+  private reportPlain(bytes: number): void {
+    const { finger, listener } = this;
+    for (let at = 0; at < bytes; at += RECODED_BYTES)
+      listener.partWritten(finger.from + at, Math.min(bytes - at, RECODED_BYTES));
+    listener.partMissed(bytes);
   }
 
   /** Puts any number of nodes in the place of one. A branch whose number of children changes is made anew. */

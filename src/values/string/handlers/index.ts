@@ -325,14 +325,14 @@ function replyRange(call: Call): void {
   if (Number.isNaN(to)) return;
   const record = call.lookupString(1);
   if (record === WRONG) return;
-  const value = record === 0 ? NOTHING : call.stringOf(record);
-  const { length } = value;
+  const { records } = call.keyspace;
+  const length = record === 0 ? 0 : records.valueLength(record);
   const isBackwards = from < 0 && to < 0 && from > to;
   if (from < 0) from = Math.max(0, length + from);
   if (to < 0) to = Math.max(0, length + to);
   to = Math.min(to, length - 1);
   if (isBackwards || from > to) call.reply.bulk(NOTHING);
-  else call.reply.bulkAt(value.buffer, value.start + from, value.start + to + 1);
+  else call.reply.bulk(records.valueRange(record, from, to + 1, call.value));
 }
 
 /** Whether a string of `length` bytes can grow by `more` bytes; false after the error reply. */
