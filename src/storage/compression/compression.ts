@@ -87,6 +87,8 @@ export class Compression implements HotValueOwner, Sweeper {
   workMs = 0;
   readonly converter: Converter;
   readonly reserve: Reserve;
+  /** The internal databases in which large values are being loaded. */
+  readonly drafts = new Set<Database>();
 
   private readonly queue = new Queue();
   private readonly trials = new Trials();
@@ -561,6 +563,10 @@ export class Compression implements HotValueOwner, Sweeper {
 
   // ── sweeps ───────────────────────────────────────────────────────────────────────────────────────────────────
 
+  databases(): Database[] {
+    return [...this.drafts, ...this.keyspace.usedDatabases()];
+  }
+
   chooser(database: Database): (record: Address) => boolean {
     const { converter, state, trials, values } = this;
     const { records } = this.keyspace;
@@ -578,7 +584,7 @@ export class Compression implements HotValueOwner, Sweeper {
     const { trials } = this;
     if (!this.mayGrow || this.sweeps.isRunning) return this.mayGrow;
     const hasUntried = trials.hasSkipped || trials.untriedBytes > this.limitBytes * PLAIN_SHARE_OF_LIMIT;
-    if (isUrgent && hasUntried) trials.tryAll(this.keyspace.usedDatabases());
+    if (isUrgent && hasUntried) trials.tryAll(this.databases());
     const isDue = trials.editedBytes > 0 || (isUrgent && (hasUntried || this.converter.learners.hasFounded));
     if (isDue) this.beginSweep();
     return isDue;

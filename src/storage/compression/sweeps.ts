@@ -22,6 +22,7 @@ const COLLECTIONS_MAX = 4096;
 
 export interface Sweeper {
   readonly workMs: number;
+  databases(): Iterable<Database>;
   /** Returns which of the records of a page need `convert`. */
   chooser(database: Database): (record: Address) => boolean;
   /** Returns the next position in a large collection, or Infinity. */
@@ -103,7 +104,7 @@ export class Sweeps {
   private *sweepAll(): Steps {
     const { keyspace, sweeper } = this;
     const { workMs } = sweeper;
-    for (const database of keyspace.usedDatabases()) {
+    for (const database of sweeper.databases()) {
       for (let slot = 0; slot < SLOT_COUNT; slot++) {
         for (let from = 0; from < HASH_LIMIT && database.keys.count(slot) > 0;) {
           const page = database.keys.pageOf(slot, from);

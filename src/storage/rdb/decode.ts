@@ -136,6 +136,7 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
   /** Deletes the draft if it was not moved. */
   discard(): void {
     if (this.isDrafting) this.drafts.delete(KEY);
+    if (this.drafts.heir !== null) this.keyspace.compression.drafts.delete(this.drafts);
     this.drafts.heir = null;
     this.isDrafting = false;
     this.piece.clear();
@@ -146,6 +147,7 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
     const { drafts, key, target } = this;
     const record = target === drafts ? 0 : target.peek(key);
     drafts.heir = target === drafts ? null : { database: target, key: new Bytes(key.copy()) };
+    if (drafts.heir !== null) this.keyspace.compression.drafts.add(drafts);
     if (record !== 0) drafts.putMoved(KEY, target, key, record);
     this.target = drafts;
     this.key = KEY;

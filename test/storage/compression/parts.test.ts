@@ -61,6 +61,8 @@ describe.each(Object.entries(KINDS))('%s', (_, kind) => {
 
     say('SAVE');
     const loaded = start();
+    // A node that loads is busy, so it compresses only what it must.
+    loaded.keyspace.compression.lacksTime = true;
     const loader = new RdbLoader(loaded.keyspace, fileOf(readFileSync(join(dir, 'dump.rdb'))), {
       dividesValues: true,
       keepsExpired: true,
