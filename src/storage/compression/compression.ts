@@ -142,6 +142,11 @@ export class Compression implements HotValueOwner, Sweeper {
     return fitsPlain(this.facts('review'));
   }
 
+  /** Whether a load must call `catchUp` and `fit` before its value is complete. */
+  get needsTurn(): boolean {
+    return this.isBehind || ((this.isActive || this.isAllowed) && this.usedBytes > this.limitBytes * EXCESS_FACTOR);
+  }
+
   /** Whether keys have lately arrived that had fitted elsewhere. */
   get isReceiving(): boolean {
     return this.receivingTicks > 0;

@@ -57,6 +57,8 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
   isEmpty = false;
   /** @internal If it is set, `decode` and `decodeAt` may pause. `resume` or `discard` must follow then. */
   isTimeUp: (() => boolean) | null = null;
+  /** @internal Whether that was the reason for the last pause. */
+  isPausedForTime = false;
 
   private readonly drafts: Database;
   private readonly cursors: readonly Collection[];
@@ -232,7 +234,9 @@ export class ValueDecoder<Cursor extends Collection = Collection> {
 
   /** What is decoded can be compressed only in a pause. */
   private shouldPause(): boolean {
-    return this.isTimeUp !== null && (this.keyspace.compression.isBehind || this.isTimeUp());
+    if (this.isTimeUp === null) return false;
+    this.isPausedForTime = this.isTimeUp();
+    return this.isPausedForTime || this.keyspace.compression.needsTurn;
   }
 
   /** @internal Runs work that yields often, and yields only when the decoder must pause. */

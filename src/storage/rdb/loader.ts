@@ -242,13 +242,14 @@ export class RdbLoader {
   private load(isTimeUp: () => boolean): void {
     let keys = 0;
     let checkAt = this.position + BYTES_PER_CLOCK_CHECK;
-    if (this.longString !== null) this.resumeString(this.longString);
-    else if (this.decoder.isPaused) this.resumeValue();
-    while (!this.isDone && !this.isPaused) {
-      if (this.feed !== null && !this.hasCompleteItem(this.feed)) return;
-      if (this.version === 0) this.readHeader();
+    while (!this.isDone) {
+      if (this.longString !== null) this.resumeString(this.longString);
+      else if (this.decoder.isPaused) this.resumeValue();
+      else if (this.feed !== null && !this.hasCompleteItem(this.feed)) return;
+      else if (this.version === 0) this.readHeader();
       else this.readNext();
       this.compress();
+      if (this.isPaused && this.decoder.isPausedForTime) return;
       if (++keys < KEYS_PER_CLOCK_CHECK && this.position < checkAt) continue;
       if (isTimeUp()) return;
       keys = 0;

@@ -73,7 +73,7 @@ describe.each(Object.entries(KINDS))('%s', (_, kind) => {
       peakBytes = Math.max(peakBytes, loaded.keyspace.arena.usedBytes);
       return grow(size);
     };
-    while (!loader.step(() => false));
+    expect(loader.step(() => false)).toBe(true);
     expect(loaded.say('DEBUG DIGEST')).toBe(digest);
     expect(peakBytes).toBeLessThan(3 * MIB);
     const slackBytes = kind(1)[1].length * 3;
