@@ -8,12 +8,12 @@
  *
  * Invariant: `heldBytes` of a dictionary is the plain length of the values that name it, and it is freed only at 0.
  */
-import { wordsOf, type Bytes } from '../../base';
+import { widen, wordsOf, type Bytes } from '../../base';
 import type { Address } from '../memory/arena';
-import { decompress, VALUE_BYTES_MAX } from './codec';
+import { decompress } from './codec';
 import { Dictionary } from './dictionary';
-import { FRAME_BYTES, frameCount, FRAMED, framedLength, readFrame, readFrames } from './frames';
-import { PlainCopies } from './plain-copies';
+import { FRAME_BYTES, frameCount, FRAMED, framedLength, readFrames } from './frames';
+import { PlainCopies, SHORT_COPY_BYTES_MAX } from './plain-copies';
 
 const DICTIONARIES_MAX = 4096;
 /** One in so many short reads is timed, because the clock costs as much as a short value. */
@@ -108,20 +108,15 @@ export class CompressedValues {
   read(block: Address, stored: Bytes): Bytes {
     const { copies } = this;
     const length = this.plainLength(stored);
-    if (length > VALUE_BYTES_MAX) return this.readRange(block, stored, 0, length);
+    if (length > SHORT_COPY_BYTES_MAX) return this.readRange(block, stored, 0, length);
     let start = copies.find(block);
     if (start < 0) {
       const isTimed = ++this.decompressions % TIMED_EVERY === 0;
       const startMs = isTimed ? this.clockMs() : 0;
       const dictionary = this.dictionaryOf(stored);
-      if (dictionary === this.framed) {
-        const plain = readFrame(stored, 0);
-        start = copies.reserve(block, length);
-        copies.buffer.set(plain, start);
-      } else {
-        start = copies.reserve(block, length);
-        decompress(wordsOf(stored.buffer)!, stored.end, dictionary, wordsOf(copies.buffer)!, start, length);
-      }
+      start = copies.reserve(block, length);
+      if (dictionary === this.framed) readFrames(stored, 0, frameCount(length), copies.buffer, start);
+      else decompress(wordsOf(stored.buffer)!, stored.end, dictionary, wordsOf(copies.buffer)!, start, length);
       if (isTimed) this.decompressionMs += TIMED_EVERY * (this.clockMs() - startMs);
     }
     return stored.set(copies.buffer, start, start + length);
@@ -130,14 +125,17 @@ export class CompressedValues {
   /** The same for a range that is not empty. Of a long value, only the frames of that range are read. */
   readRange(block: Address, stored: Bytes, from: number, to: number): Bytes {
     const { copies } = this;
-    if (this.plainLength(stored) <= VALUE_BYTES_MAX) {
+    if (this.plainLength(stored) <= SHORT_COPY_BYTES_MAX) {
       const { buffer, start } = this.read(block, stored);
       return stored.set(buffer, start + from, start + to);
     }
     if (copies.findLong(block, from, to, stored)) return stored;
     const startMs = this.clockMs();
     const first = Math.floor(from / FRAME_BYTES);
-    copies.keepLong(block, first * FRAME_BYTES, readFrames(stored, first, frameCount(to)));
+    const end = Math.min(this.plainLength(stored), frameCount(to) * FRAME_BYTES);
+    const plain = widen(new Uint8Array(end - first * FRAME_BYTES));
+    readFrames(stored, first, frameCount(to), plain, 0);
+    copies.keepLong(block, first * FRAME_BYTES, plain);
     this.decompressions++;
     this.decompressionMs += this.clockMs() - startMs;
     copies.findLong(block, from, to, stored);

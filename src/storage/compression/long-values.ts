@@ -119,12 +119,11 @@ export class LongValues {
     if (this.work?.waiting === waiting) this.work = null;
   }
 
-  private compressNext(plain: Uint8Array): void {
+  private compressNext(plain: Bytes): void {
     const work = this.work!;
     const index = work.frames.length;
     work.isAside = this.usesThreads && !this.isUrgent;
-    // The copy frees a buffer of the plain size.
-    if (!work.isAside) return void work.frames.push(Buffer.from(compressFrame(plain)));
+    if (!work.isAside) return void work.frames.push(compressFrame(plain));
     compressFrameAside(plain, (frame) => {
       // An urgent step may have done the same frame meanwhile.
       if (work.frames.length !== index) return;

@@ -8,7 +8,9 @@ import { KIB, widen, type Bytes } from '../../base';
 import type { Address } from '../memory/arena';
 import { SPARE_BYTES } from './vocabulary';
 
-const BUFFER_BYTES = 512 * KIB;
+const BUFFER_BYTES = 1024 * KIB;
+/** A copy of this length always fits after `rewind`. */
+export const SHORT_COPY_BYTES_MAX = BUFFER_BYTES / 2 - SPARE_BYTES;
 const ENTRY_BITS = 10;
 const NO_BUFFER: Uint8Array = widen(new Uint8Array(0));
 

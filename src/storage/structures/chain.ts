@@ -16,8 +16,8 @@
  */
 import { type PackingLimits } from '../../base';
 import type { Bytes, Output } from '../../base';
-import { compressAtOnce } from '../compression/frames';
-import { LONG_QUEUE_NODES, type PartListener, type Recoded, type Recoder } from '../compression/parts';
+import { compressAtOnce, FRAME_BYTES } from '../compression/frames';
+import { LONG_QUEUE_NODES, type PartListener, type Recoder } from '../compression/parts';
 import { ChainNodes } from './chain-nodes';
 import { ChainDeque } from './chain-deque';
 import type { Address, Arena } from '../memory/arena';
@@ -504,9 +504,10 @@ export class Chain {
     const { deque, expanded, nodes } = this;
     this.expanded = next;
     if (expanded < 0 || expanded >= deque.length || nodes.isCompressed(deque.node(expanded))) return;
-    const recoded: Recoded = { bytes: compressAtOnce(nodes.stored(deque.node(expanded))), isCompressed: true };
-    if (recoded.bytes.length < nodes.sizeOf(deque.node(expanded)))
-      this.replaceNode(expanded, nodes.createRecoded(recoded, deque.count(expanded)));
+    const plain = nodes.stored(deque.node(expanded));
+    if (plain.length > FRAME_BYTES) return;
+    const bytes = compressAtOnce(plain);
+    if (bytes.length < plain.length) this.replaceNode(expanded, nodes.createRecoded({ bytes, isCompressed: true }, deque.count(expanded)));
   }
 
   /** Notifies snapshot walks that a node is about to be changed or freed. */

@@ -1,9 +1,11 @@
 /** The codec gives each value back, whatever its dictionary has or learns later. */
+import { randomBytes } from 'node:crypto';
 import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { sum } from '../../../src/base';
+import { Bytes, sum } from '../../../src/base';
 import { compress, decompress, VALUE_BYTES_MAX } from '../../../src/storage/compression/codec';
 import { Dictionary } from '../../../src/storage/compression/dictionary';
+import { compressAtOnce, compressFrame, FRAME_BYTES, frameCount, joinFrames, plainFrame, readFrames } from '../../../src/storage/compression/frames';
 import { ESCAPE, prefixCodeOf, SYMBOL_BITS, SYMBOLS } from '../../../src/storage/compression/prefix-code';
 import { SPARE_BYTES, Vocabulary } from '../../../src/storage/compression/vocabulary';
 import { rounds } from '../../rounds';
@@ -99,4 +101,19 @@ test('any counts give a code in which each symbol can be read', async () => {
       [[1], 0],
     ],
   });
+});
+
+test('frames of any length come back, whole and in parts', async () => {
+  const lengths = fc.oneof(fc.integer({ min: 1, max: 70_000 }), fc.constantFrom(FRAME_BYTES, FRAME_BYTES + 1, 3 * FRAME_BYTES));
+  const property = fc.property(fc.array(piece, { maxLength: 4 }), lengths, fc.boolean(), (pieces, count, isNoise) => {
+    const plain = isNoise ? randomBytes(count) : Buffer.from(''.padEnd(count, pieces.join('') || 'x'), 'latin1');
+    const frames = Array.from({ length: frameCount(count) }, (_, i) => compressFrame(plainFrame(new Bytes(plain), i)));
+    const stored = frames.length === 1 ? compressAtOnce(new Bytes(plain)) : joinFrames(frames, count);
+    for (let first = 0; first < frames.length; first++) {
+      const target = Buffer.alloc(3 + count - first * FRAME_BYTES);
+      readFrames(stored, first, frames.length, target, 3);
+      expect(target.subarray(3).equals(plain.subarray(first * FRAME_BYTES))).toBe(true);
+    }
+  });
+  await fc.assert(property, { numRuns: rounds(30, 500) });
 });
