@@ -10,7 +10,15 @@ import { assert, KIB, type Bytes } from '../../base';
 
 interface Context {
   readonly _handle: {
-    writeSync(flush: number, from: Uint8Array, start: number, length: number, to: Uint8Array, at: number, room: number): void;
+    writeSync(
+      flush: number,
+      from: Uint8Array,
+      start: number,
+      length: number,
+      to: Uint8Array,
+      at: number,
+      room: number,
+    ): void;
   };
   /** What the last call has left of the room, and of the input. */
   readonly _writeState: Uint32Array;
@@ -39,7 +47,14 @@ export function compressInto({ buffer, start, length }: Bytes, target: Uint8Arra
   return target.length - roomLeft;
 }
 
-export function decompressInto(source: Uint8Array, start: number, end: number, target: Uint8Array, at: number, length: number): void {
+export function decompressInto(
+  source: Uint8Array,
+  start: number,
+  end: number,
+  target: Uint8Array,
+  at: number,
+  length: number,
+): void {
   reading ??= contextOf(createZstdDecompress());
   reading._handle.writeSync(constants.ZSTD_e_continue, source, start, end - start, target, at, length);
   assert(reading._writeState[0] === 0 && reading._writeState[1] === 0, 'zstd reads a whole frame');

@@ -507,7 +507,8 @@ export class Chain {
     const plain = nodes.stored(deque.node(expanded));
     if (plain.length > FRAME_BYTES) return;
     const bytes = compressAtOnce(plain);
-    if (bytes.length < plain.length) this.replaceNode(expanded, nodes.createRecoded({ bytes, isCompressed: true }, deque.count(expanded)));
+    if (bytes.length < plain.length)
+      this.replaceNode(expanded, nodes.createRecoded({ bytes, isCompressed: true }, deque.count(expanded)));
   }
 
   /** Notifies snapshot walks that a node is about to be changed or freed. */

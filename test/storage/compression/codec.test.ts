@@ -5,7 +5,15 @@ import { expect, test } from 'vitest';
 import { Bytes, sum } from '../../../src/base';
 import { compress, decompress, VALUE_BYTES_MAX } from '../../../src/storage/compression/codec';
 import { Dictionary } from '../../../src/storage/compression/dictionary';
-import { compressAtOnce, compressFrame, FRAME_BYTES, frameCount, joinFrames, plainFrame, readFrames } from '../../../src/storage/compression/frames';
+import {
+  compressAtOnce,
+  compressFrame,
+  FRAME_BYTES,
+  frameCount,
+  joinFrames,
+  plainFrame,
+  readFrames,
+} from '../../../src/storage/compression/frames';
 import { ESCAPE, prefixCodeOf, SYMBOL_BITS, SYMBOLS } from '../../../src/storage/compression/prefix-code';
 import { SPARE_BYTES, Vocabulary } from '../../../src/storage/compression/vocabulary';
 import { rounds } from '../../rounds';
@@ -104,7 +112,10 @@ test('any counts give a code in which each symbol can be read', async () => {
 });
 
 test('frames of any length come back, whole and in parts', async () => {
-  const lengths = fc.oneof(fc.integer({ min: 1, max: 70_000 }), fc.constantFrom(FRAME_BYTES, FRAME_BYTES + 1, 3 * FRAME_BYTES));
+  const lengths = fc.oneof(
+    fc.integer({ min: 1, max: 70_000 }),
+    fc.constantFrom(FRAME_BYTES, FRAME_BYTES + 1, 3 * FRAME_BYTES),
+  );
   const property = fc.property(fc.array(piece, { maxLength: 4 }), lengths, fc.boolean(), (pieces, count, isNoise) => {
     const plain = isNoise ? randomBytes(count) : Buffer.from(''.padEnd(count, pieces.join('') || 'x'), 'latin1');
     const frames = Array.from({ length: frameCount(count) }, (_, i) => compressFrame(plainFrame(new Bytes(plain), i)));
