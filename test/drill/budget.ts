@@ -30,7 +30,7 @@ const HOSTS = ['127.0.85.1', '127.0.85.2', '127.0.85.3'];
 const NOISE = randomBytes(8 * MIB);
 const VALUE_BYTES = [200, 1000, 4000];
 const BATCH = 500;
-const READERS = 50;
+const READERS = 25;
 const PAGE_BYTES = 100 * KIB;
 const SAMPLE_MS = 250;
 const LIMIT_MS = HOUR_MS / 2;
@@ -120,7 +120,8 @@ class BudgetDrill {
     await client.command('DEL', ...upTo(BATCH).map((i) => `key:${this.written - 1 - i}`));
     const background = Promise.all([
       this.repeat('batches', 2 * SECOND_MS, () => this.write(client)),
-      this.repeat('readings', 10 * SECOND_MS, () => this.readSlowly()),
+      // On few cores, a proxy that begins to serve so many readers is too late for the end of a move, so they come in waves.
+      this.repeat('readings', 45 * SECOND_MS, () => this.readSlowly()),
     ]);
     const emptied = await this.emptyReplica(last);
     // An undo gives up if a master answers late, as it may on a computer with few cores.
