@@ -1,7 +1,7 @@
 /**
  * The steps of a data node near its `memory-limit`. The resident size is made up; `npm run drill -- limits` has the real one.
  */
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { MIB, realWorld } from '../../../src/base';
 import { DataNode, serverSettings } from '../../../src/nodes/server';
 import { rdbOptions } from '../../../src/nodes/server/persistence/snapshot-options';
@@ -147,6 +147,18 @@ test('a replica that falls behind slows the writer, and needs no second full syn
   replica.node.replication.replicaRole.setPaused(false);
   expect(await master.client.command('WAIT', 1, 0)).toBe(1);
   expect(await master.client.command('INFO', 'stats')).toContain('sync_full:1\r');
+});
+
+test('a replica above a lowered limit applies the deletions of its master, also while it compacts', async () => {
+  const [master, replica] = [await start('noeviction', {}, null), await start('noeviction', {}, null)];
+  await master.client.command('CONFIG', 'SET', 'repl-diskless-sync-delay', 0);
+  await replica.client.command('REPLICAOF', '127.0.0.1', master.port);
+  await master.fill(1000);
+  await master.client.command('WAIT', 1, 0);
+  vi.spyOn(replica.node.memory, 'isRecovering', 'get').mockReturnValue(true);
+  await replica.client.command('CONFIG', 'SET', 'memory-limit', LIMIT, 'maxmemory', '20mb');
+  await master.client.command('DEL', 0);
+  expect([await master.client.command('WAIT', 1, 0), replica.node.memory.account.state]).toEqual([1, 'full']);
 });
 
 test('writers wait while evicted values that a walk still needs pile up', async () => {

@@ -149,6 +149,13 @@ export class NodeMemory implements AccountOwner {
     return this.account.isExhausted && this.usedBytes() >= this.inheritedBytesMax;
   }
 
+  /** Whether this is a replica with more data than fit, which only the deletions of its master can mend. */
+  get awaitsDeletions(): boolean {
+    const { isReplica, settings } = this.node;
+    const usedBytes = this.usedBytes();
+    return isReplica && usedBytes < this.inheritedBytesMax && usedBytes > (settings.values['maxmemory'] || Infinity);
+  }
+
   /**
    * Must be called after a load and after a new limit. If the data of a replica exceed the limit then, only the stream of its master
    * can bring the deletions that make them fit.
@@ -259,8 +266,9 @@ export class NodeMemory implements AccountOwner {
   private reviewGaps(): void {
     const { arena, compactor } = this.node.keyspace;
     const { activedefrag, maxmemory } = this.node.settings.values;
-    if (maxmemory === 0 || arena.committedBytes <= maxmemory * DATA_FACTOR + EXCESS_GAP_BYTES) this.isShrinking = false;
-    else if (activedefrag && (this.isShrinking || this.account.limitBytes === Infinity))
+    const exceeds = (dataBytes: number): boolean => arena.committedBytes > dataBytes * DATA_FACTOR + EXCESS_GAP_BYTES;
+    if (maxmemory === 0 || !exceeds(maxmemory)) this.isShrinking = false;
+    else if (activedefrag && (this.isShrinking || this.account.limitBytes === Infinity) && exceeds(arena.usedBytes))
       compactor.hurry(Math.min(this.movedBytesMax, marginBytesOf(maxmemory)));
   }
 

@@ -121,7 +121,8 @@ export class Throttle {
 
   review(): void {
     const { memory, replication, world } = this.node;
-    const load = Math.max(this.highestLoad(), Number(memory.account.isFull && memory.isRecovering));
+    const awaitsRoom = memory.account.isFull && memory.isRecovering && !memory.awaitsDeletions;
+    const load = Math.max(this.highestLoad(), Number(awaitsRoom));
     this.reviewedBytes = this.countedBytes;
     this.level = load > 3 / 4 || this.awaitsFile ? 'writers' : load > 1 / 2 ? 'causes' : 'nobody';
     const holdsPublishers = this.messages.review();
