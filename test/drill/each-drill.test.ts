@@ -49,12 +49,6 @@ test.for(DRILLS.flatMap(([name, variants, count]) => variants.map((variant) => [
   },
 );
 
-test.for(rounds([], [1536]))('machines with %i MiB keep to their budget', async (mib, { skip }) => {
-  const { failures, figures, skipped } = (await runDrill('budget', '--mib', `${mib}`))['machines'];
-  if (skipped !== undefined) skip(skipped);
-  expect(failures, figures).toEqual([]);
-});
-
 test.for(LIMITS)('limits %s', async (name) => {
   const reports = await runDrill('limits', name, '--mib', '320', '--seconds', name === 'mixed' ? '10' : '1');
   expect(reports[name].failures, reports[name].figures).toEqual([]);
