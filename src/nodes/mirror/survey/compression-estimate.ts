@@ -26,8 +26,14 @@ const LOADED_PIECE_BYTES = MIB;
 const STEPS_PER_TURN = 512;
 const DATABASES_MAX = 65_536;
 const MEASURED_ELEMENTS = 64;
-/** No more is read of one key, as far as the sizes of its elements are known. */
+const READ_ELEMENTS_MAX = 2048;
+const JSON_TYPE = 'ReJSON-RL';
+/** No more is read of one string. */
 const TEXT_BYTES_MAX = 32 * KIB;
+/** A large collection needs more elements than a small one, because dictionaries learn from them. */
+const readBytesOf = (keyBytes: number): number => Math.min(MIB, Math.max(TEXT_BYTES_MAX, keyBytes / 8));
+/** Lists and streams are compressed by nodes of about this length. */
+const NODE_BYTES = 6 * KIB;
 
 /** The sizes are those of the data in data nodes. */
 export interface CompressionEstimate {
@@ -113,8 +119,16 @@ class Sample {
   }
 }
 
+function asStored(type: string, elements: readonly Uint8Array[]): readonly Uint8Array[] {
+  if (type !== 'list' && type !== 'stream') return elements;
+  const all = Buffer.concat(elements);
+  return Array.from({ length: Math.ceil(all.length / NODE_BYTES) }, (_, i) =>
+    all.subarray(i * NODE_BYTES, (i + 1) * NODE_BYTES),
+  );
+}
+
 /** The value of a record, or some elements of its collection. */
-function textsOf(keyspace: Keyspace, database: Database, record: Address): Uint8Array[] {
+function textsOf(keyspace: Keyspace, database: Database, record: Address, keyBytes: number): readonly Uint8Array[] {
   const { records, types } = keyspace;
   if (!records.hasRoot(record))
     return [records.valueRange(record, 0, Math.min(records.valueLength(record), TEXT_BYTES_MAX), new Bytes()).copy()];
@@ -123,9 +137,9 @@ function textsOf(keyspace: Keyspace, database: Database, record: Address): Uint8
   for (const element of types.of(record).elements(types.open(database, record), (text) => text.toLatin1())) {
     texts.push(Buffer.from(element, 'latin1'));
     bytes += element.length;
-    if (bytes >= TEXT_BYTES_MAX || texts.length === MEASURED_ELEMENTS) break;
+    if (bytes >= readBytesOf(keyBytes)) break;
   }
-  return texts;
+  return asStored(types.of(record).name, texts);
 }
 
 /** Reads the whole file, a piece at a time. @throws CacheError BAD_RDB, FILE_FAILED */
@@ -149,7 +163,7 @@ export async function estimateFile(world: World, path: string): Promise<Compress
           if (!compression.converter.isEligible(record) && !records.hasRoot(record)) return;
           // A large key is more likely to be taken, and counts for less then.
           const chance = Math.min(1, (SAMPLE_BYTES / expectedBytes) * Math.max(1, bytes / TEXT_BYTES_MAX));
-          const texts = world.random.fraction() < chance ? textsOf(keyspace, database, record) : null;
+          const texts = world.random.fraction() < chance ? textsOf(keyspace, database, record, bytes) : null;
           if (texts?.length === 0) return;
           eligibleBytes.set(database.index, (eligibleBytes.get(database.index) ?? 0) + bytes);
           if (texts === null) return;
@@ -234,7 +248,8 @@ async function readKeys(send: Send, names: readonly Buffer[], tellsSizes: boolea
     names.map((name, i) => {
       if (types[i] === 'string') return ['GETRANGE', name, 0, TEXT_BYTES_MAX];
       if (isSmallHash(i)) return ['HGETALL', name];
-      const count = Math.min(MEASURED_ELEMENTS, Math.floor((TEXT_BYTES_MAX * counts[i]) / sizes[i]));
+      if (types[i] === JSON_TYPE && sizes[i] <= TEXT_BYTES_MAX) return ['JSON.GET', name];
+      const count = Math.min(READ_ELEMENTS_MAX, Math.floor((readBytesOf(sizes[i]) * counts[i]) / sizes[i]));
       return (count > 0 ? READERS.get(types[i])?.[1](name, count) : null) ?? ['EXISTS', name];
     }),
   );
@@ -242,11 +257,11 @@ async function readKeys(send: Send, names: readonly Buffer[], tellsSizes: boolea
     const reply = replies[i];
     const isWhole = isSmallHash(i) || (Buffer.isBuffer(reply) && reply.length <= TEXT_BYTES_MAX);
     const all = isWhole || sizes[i] > 0 ? buffersIn(reply) : [];
-    // Lists and streams are compressed by nodes of many elements. The names of fields stay plain.
-    const isJoined = all.length > 0 && (types[i] === 'list' || types[i] === 'stream');
-    const texts = isJoined
-      ? [Buffer.concat(all)]
-      : all.filter((_, at) => isWhole || types[i] !== 'hash' || at % 2 === 1);
+    // The names of fields stay plain.
+    const texts = asStored(
+      types[i],
+      all.filter((_, at) => isWhole || types[i] !== 'hash' || at % 2 === 1),
+    );
     return { name, bytes: sizes[i] || 0, texts, isWhole, isHash: isSmallHash(i) };
   });
 }
