@@ -322,6 +322,7 @@ export class Database {
     const bytes = memoryUsage({ keyspace }, this, record, COPY_SAMPLES);
     keyspace.ledger?.requireRoom(bytes);
     keyspace.arena.requireRoom(bytes);
+    this.compression.expanding(record);
     // The contents are copied first. Otherwise a lack of memory would leave two keys with one root.
     const root = keyspace.types.cursor(type).duplicate(records.root(record));
     try {
@@ -363,6 +364,7 @@ export class Database {
    */
   private putShallowCopy(key: Bytes, record: Address): Address {
     const records = this.records;
+    if (records.isCompressed(record)) this.compression.expanding(record);
     const value = records.value(record, new Bytes());
     const type = records.type(record);
     const encoding = records.encoding(record);

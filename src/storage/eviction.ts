@@ -133,8 +133,9 @@ export class Eviction {
   /**
    * Evicts keys until the arena and the policy use no more than `limitBytes`. Returns false if no (more) keys may be evicted.
    * Returns true early if `isTimeUp()` returns true; the next call continues.
+   * @param isForWrite a write must not follow while compression is far behind, because it would only add to that work
    */
-  makeRoom(limitBytes: number, isTimeUp: () => boolean): boolean {
+  makeRoom(limitBytes: number, isTimeUp: () => boolean, isForWrite = false): boolean {
     const { compression } = this.keyspace;
     while (this.usedBytes > limitBytes) {
       if (this.keyspace.lazyFrees.pending > 0) {
@@ -142,6 +143,7 @@ export class Eviction {
         this.keyspace.reclaim(AFTER_ONE_STEP);
       } else if (compression.relieve() || (compression.isReceiving && compression.reserve.borrow(limitBytes))) {
         // The same holds for memory that compression wins.
+        if (isForWrite && compression.isFarAbove) continue;
       } else if (this.policy.keys !== 'none' && this.evictOne()) {
         // One key is gone.
       } else if (!compression.insist()) {

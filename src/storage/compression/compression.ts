@@ -16,6 +16,7 @@ import { INTERNAL_DATABASE, type Database } from '../database';
 import type { Keyspace } from '../keyspace';
 import type { Address } from '../memory/arena';
 import { FORM_COMPRESSED, FORM_EDITED, FORM_PLAIN, FORM_WAITING, TYPE_STRING } from '../memory/records';
+import { VALUE_BYTES_MAX } from './codec';
 import { Converter, type Goal } from './converter';
 import { DensityProbe } from './density-probe';
 import { HotValues, type HotValueOwner } from './hot-values';
@@ -144,7 +145,13 @@ export class Compression implements HotValueOwner, Sweeper {
 
   /** Whether a load must call `catchUp` and `fit` before its value is complete. */
   get needsTurn(): boolean {
-    return this.isBehind || ((this.isActive || this.isAllowed) && this.usedBytes > this.limitBytes * EXCESS_FACTOR);
+    return this.isBehind || ((this.isActive || this.isAllowed) && this.isFarAbove);
+  }
+
+  /** Whether the data are far above their limit. One long value does not count, because it may be arriving or waiting. */
+  get isFarAbove(): boolean {
+    const { long } = this.converter;
+    return this.usedBytes - (long.count === 1 ? long.bytes : 0) > this.limitBytes * EXCESS_FACTOR;
   }
 
   /** Whether keys have lately arrived that had fitted elsewhere. */
@@ -322,12 +329,20 @@ export class Compression implements HotValueOwner, Sweeper {
     }
   }
 
+  /** The value of this record is about to be stored plain. If that is much, no pause may let other keys pay for it. */
+  expanding(record: Address): void {
+    const { records } = this.keyspace;
+    const isLong = records.isCompressed(record) && records.valueLength(record) > VALUE_BYTES_MAX;
+    if (isLong || (records.hasRoot(record) && this.values.partCount > 0)) this.insist();
+  }
+
   /** Returns a record whose value may be changed in place. Throws OUT_OF_MEMORY. */
   editable(database: Database, record: Address): Address {
     const { records } = this.keyspace;
     if (!this.isListening || record === 0 || !records.hasForms(record)) return record;
     if (records.form(record) === FORM_PLAIN) this.added(database, record);
     if (!records.isCompressed(record)) return record;
+    this.expanding(record);
     record = this.converter.convertRecord(database, database.slot, database.hash | 0, record, 'expand');
     // Every collection is changed in place. So it stays plain for a while, but only if the memory is not needed.
     const hasRoom = this.usedBytes < this.limitBytes * AMPLE_SHARE;
@@ -426,10 +441,8 @@ export class Compression implements HotValueOwner, Sweeper {
   /** Must be called after each key or command from a file or a master. Those cause no eviction, and so no `relieve`. */
   fit(): void {
     const { sweeps } = this;
-    const { long } = this.converter;
     if (this.isActive) this.reserve.borrow();
-    // A long string may still be arriving, page by page.
-    if (this.usedBytes - (long.count === 1 ? long.bytes : 0) <= this.limitBytes * EXCESS_FACTOR) return;
+    if (!this.isFarAbove) return;
     this.insist();
     // A sweep that has gained nothing for a while must go on too, because no other work may run during a load.
     sweeps.fruitlessSteps = 0;

@@ -311,7 +311,11 @@ export class Chain {
     for (let i = 0; i < length; i++) {
       this.deque.over(root);
       const count = this.deque.count(i);
-      const node = this.nodes.copyOf(this.deque.node(i));
+      const old = this.deque.node(i);
+      const node = this.nodes.createRecoded(
+        { bytes: this.nodes.stored(old), isCompressed: this.nodes.isCompressed(old) },
+        count,
+      );
       this.deque.over(fresh);
       this.deque.insert(i, node, count);
     }

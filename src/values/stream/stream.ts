@@ -585,7 +585,10 @@ export class Stream extends Collection {
     words.set(fromWords.subarray(fromAt, fromAt + NODES), at);
     words[at + TAIL] = 0;
     for (nodes.tree.seekFirst(fromWords, fromAt + NODES, cursor); cursor.isAtElement; cursor.next()) {
-      const node = nodes.duplicate(cursor.member);
+      const old = cursor.member;
+      const node = nodes.isCompressed(old)
+        ? nodes.createRecoded(old, { bytes: nodes.stored(old), isCompressed: true })
+        : nodes.duplicate(old);
       nodes.tree.insert(words, at + NODES, nodes.id(node, id).score, node);
       words[at + TAIL] = node;
     }

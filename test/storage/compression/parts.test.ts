@@ -206,12 +206,44 @@ describe('a string of many frames', () => {
     expect(snapshot.equals(expected)).toBe(true);
   });
 
+  test('is refused once the compressed ones fill the memory, however little time a write has', () => {
+    const { keyspace, pass, say } = start({ maxmemory: '4mb' });
+    const makeRoom = keyspace.eviction.makeRoom.bind(keyspace.eviction);
+    keyspace.eviction.makeRoom = (limitBytes, _, isForWrite) => makeRoom(limitBytes, () => true, isForWrite);
+    let count = 0;
+    while (count < 50 && !say(`SET k${count}`, TEXT.slice(0, MIB)).startsWith('-OOM')) count++;
+    pass();
+    expect(count).toBeGreaterThan(8);
+    expect(keyspace.eviction.usedBytes).toBeLessThan(4.6 * MIB);
+  });
+
+  test('is read once by BITOP, and a busy cache evicts nothing when it changes or is copied', () => {
+    const { keyspace, pass, say, values } = start({ maxmemory: '4mb', 'maxmemory-policy': 'allkeys-lru' });
+    const keys = Array.from({ length: 20 }, (_, i) => `k${i}`);
+    keys.forEach((key, i) => say(`SETBIT ${key} ${8e6 - 1000 * i} 1`));
+    pass();
+    const { decompressions } = values;
+    say('BITOP OR all', ...keys);
+    expect([say('BITCOUNT all'), values.decompressions - decompressions <= 4 * keys.length + 1]).toEqual([
+      ':20\r\n',
+      true,
+    ]);
+    keyspace.compression.lacksTime = true;
+    pass();
+    expect(keyspace.compression.state).toBe('paused');
+    for (const line of ['MULTI', ...keys.map((key) => `SETBIT ${key} 7 1`), 'EXEC']) say(line);
+    expect(keyspace.eviction.usedBytes).toBeLessThan(6 * MIB);
+    pass();
+    for (const key of keys) say(`COPY ${key} ${key}:copy`);
+    expect(say('DBSIZE')).toBe(':41\r\n');
+  });
+
   test('that is changed all the time does not keep a full node from refusing writes', () => {
     const { keyspace, say } = start({ maxmemory: '1mb' });
     say('SET long', TEXT.slice(0, 600_000));
     // Each write has time for one step only.
     const makeRoom = keyspace.eviction.makeRoom.bind(keyspace.eviction);
-    keyspace.eviction.makeRoom = (limitBytes) => makeRoom(limitBytes, () => true);
+    keyspace.eviction.makeRoom = (limitBytes, _, isForWrite) => makeRoom(limitBytes, () => true, isForWrite);
     let count = 0;
     while (count < 5000 && !say(`SET k${count}`, noiseOf(count)).startsWith('-OOM')) say(`SETBIT long ${count++} 1`);
     expect(keyspace.eviction.usedBytes).toBeLessThan(1.7 * MIB);

@@ -181,10 +181,12 @@ export class NodeMemory implements AccountOwner {
   }
 
   /** Evicts keys until memory is within its limit or time is up. Returns false if the policy permits no more evictions. */
-  makeRoom(isTimeUp: () => boolean): boolean {
+  makeRoom(isTimeUp: () => boolean, isForWrite = false): boolean {
     const { isKeyspaceFrozen, keyspace, replication } = this.node;
     return (
-      isKeyspaceFrozen || replication.leavesEvictionToMaster || keyspace.eviction.makeRoom(this.bytesMax, isTimeUp)
+      isKeyspaceFrozen ||
+      replication.leavesEvictionToMaster ||
+      keyspace.eviction.makeRoom(this.bytesMax, isTimeUp, isForWrite)
     );
   }
 
@@ -218,7 +220,7 @@ export class NodeMemory implements AccountOwner {
     // Tests of applications set `maxmemory 1` to get OOM, also from an empty server.
     if (this.bytesMax < KEY_BYTES_MIN && this.usedBytes() === 0) return OUT_OF_MEMORY;
     this.evictionEndMs = 0;
-    if (!this.makeRoom(this.isEvictionOver)) {
+    if (!this.makeRoom(this.isEvictionOver, true)) {
       if (this.usedBytes() > (this.node.settings.values['maxmemory'] || Infinity)) return OUT_OF_MEMORY;
       // Data that cannot be evicted may also have the room that is meant for gaps, and may make memory tight.
       if (this.usedBytes() > this.fittingBytes * DATA_FACTOR + this.account.marginBytes / 2) return NO_ROOM_FOR_WRITE;

@@ -190,7 +190,7 @@ function writeFields(call: Call): void {
   const record = call.findEditableString(1);
   if (record === WRONG) return;
   const { count, bytesWritten } = operations;
-  const isLonger = record === 0 || call.stringOf(record).length < bytesWritten;
+  const isLonger = record === 0 || call.keyspace.records.valueLength(record) < bytesWritten;
   if (isLonger && bytesWritten > BRIEF_BYTES_MAX) call.timeAlone();
   const value = call.strings.stretch(call.database, call.arg(1), record, bytesWritten);
   call.reply.array(count);

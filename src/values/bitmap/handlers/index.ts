@@ -5,7 +5,7 @@
  * values in blocks that fit into the processor's cache, so it needs no copy of a whole value. Each block is read
  * from all sources before the result is written, so the destination can be one of the sources.
  */
-import { Bytes, countBitsBetween, findBitBetween, parseInteger } from '../../../base';
+import { Bytes, countBitsBetween, EMPTY_BUFFER, findBitBetween, parseInteger } from '../../../base';
 import {
   BIT_OFFSET_OUT_OF_RANGE,
   BRIEF_BYTES_MAX,
@@ -17,6 +17,7 @@ import {
 } from '../../../parts/call';
 import { SYNTAX_ERROR, type Handlers } from '../../../commands';
 import { NO_EXPIRY, TYPE_STRING } from '../../../storage';
+import { FRAME_BYTES } from '../../../storage/compression/frames';
 import {
   BIT_BLOCK_BYTES,
   combineBitBlocks,
@@ -47,7 +48,7 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
     const record = call.findEditableString(1);
     if (record === WRONG) return;
     const at = Math.floor(offset / 8);
-    const isLonger = record === 0 || at >= call.stringOf(record).length;
+    const isLonger = record === 0 || at >= call.keyspace.records.valueLength(record);
     if (isLonger && at > BRIEF_BYTES_MAX) call.timeAlone();
     const { buffer, start } = call.strings.stretch(call.database, call.arg(1), record, at + 1, at);
     const shift = 7 - (offset & 7);
@@ -132,16 +133,18 @@ export const bitmapHandlers: Handlers<typeof bitmap, Handler> = {
     for (let i = 3; i < call.argc; i++) {
       const record = call.lookupString(i);
       if (record === WRONG) return;
-      if (record !== 0) length = Math.max(length, call.stringOf(record).length);
+      if (record !== 0) length = Math.max(length, call.keyspace.records.valueLength(record));
     }
     if (length > 0) {
       call.replacing(2, TYPE_STRING);
       prepareResult(call, length);
       for (let i = 2; i < call.argc; i++) RECORDS[i] = call.database.peek(call.arg(i));
       for (let at = 0; at < length; at += BIT_BLOCK_BYTES) {
+        if (at % FRAME_BYTES === 0) openWindows(call, at);
         combineBlock(call, operation, at, Math.min(BIT_BLOCK_BYTES, length - at));
       }
-      RECORDS.length = KEPT_RECORDS;
+      for (let i = 3; i < call.argc; i++) WINDOWS[i].set(EMPTY_BUFFER, 0, 0);
+      RECORDS.length = WINDOWS.length = KEPT_RECORDS;
       if (operation >= DIFF) propagateResult(call);
       call.changed(1, 'set', 2);
     } else if (call.database.delete(call.arg(2))) {
@@ -224,10 +227,11 @@ const NEXT = 1;
 const SHARED = 2;
 const NEWLY_SHARED = 3;
 
-const NO_VALUE = new Bytes();
 const KEPT_RECORDS = 16;
 /** The record of each key of a BITOP, by its argument. None moves while the blocks are combined. */
 const RECORDS = Array.from({ length: KEPT_RECORDS }, () => 0);
+/** The part of each source that is being combined. It is one frame, so that a compressed source is read only once. */
+const WINDOWS = Array.from({ length: KEPT_RECORDS }, () => new Bytes());
 
 /**
  * Makes the destination (argument 2) a string of `length` bytes without expiry. If it is also a source, it keeps
@@ -238,7 +242,7 @@ function prepareResult(call: Call, length: number): void {
   const key = call.arg(2);
   const record = database.find(key);
   if (record !== 0) {
-    const isOfUse = keyspace.records.type(record) === TYPE_STRING && call.stringOf(record).length <= length;
+    const isOfUse = keyspace.records.type(record) === TYPE_STRING && keyspace.records.valueLength(record) <= length;
     if (isOfUse) database.setExpiry(record, NO_EXPIRY);
     else database.delete(key);
   }
@@ -251,10 +255,10 @@ function combineBlock(call: Call, operation: number, at: number, count: number):
   const hasRest = isAgainstRest(operation);
   const firstAt = hasRest ? 4 : 3;
   const operator = operation === AND ? 'and' : operation === XOR || operation === ONE ? 'xor' : 'or';
-  loadBlock(call, firstAt, at, count, RESULT);
+  loadBlock(firstAt, at, count, RESULT);
   if (operation === ONE) fillBitBlock(SHARED, 0, count);
   for (let i = firstAt + 1; i < call.argc; i++) {
-    loadBlock(call, i, at, count, NEXT);
+    loadBlock(i, at, count, NEXT);
     if (operation === ONE) {
       combineBitBlocks(NEWLY_SHARED, RESULT, 'and', NEXT, count);
       combineBitBlocks(SHARED, SHARED, 'or', NEWLY_SHARED, count);
@@ -262,7 +266,7 @@ function combineBlock(call: Call, operation: number, at: number, count: number):
     combineBitBlocks(RESULT, RESULT, operator, NEXT, count);
   }
   if (hasRest) {
-    loadBlock(call, 3, at, count, NEXT);
+    loadBlock(3, at, count, NEXT);
     if (operation === DIFF) combineBitBlocks(RESULT, NEXT, 'andNot', RESULT, count);
     else combineBitBlocks(RESULT, RESULT, operation === DIFF1 ? 'andNot' : 'and', NEXT, count);
   } else if (operation === NOT) {
@@ -274,10 +278,18 @@ function combineBlock(call: Call, operation: number, at: number, count: number):
   storeBitBlock(RESULT, call.stringOf(RECORDS[2]), at, count);
 }
 
+function openWindows({ argc, keyspace: { records } }: Call, at: number): void {
+  for (let i = 3; i < argc; i++) {
+    const window = (WINDOWS[i] ??= new Bytes());
+    const end = RECORDS[i] === 0 ? 0 : Math.min(at + FRAME_BYTES, records.valueLength(RECORDS[i]));
+    if (end > at) records.valueRange(RECORDS[i], at, end, window);
+    else window.set(EMPTY_BUFFER, 0, 0);
+  }
+}
+
 /** Loads bytes `at` to `at + count - 1` of the string whose key is argument i. */
-function loadBlock(call: Call, i: number, at: number, count: number, into: BitBlock): void {
-  const record = RECORDS[i];
-  loadBitBlock(into, record === 0 ? NO_VALUE : call.stringOf(record), at, count);
+function loadBlock(i: number, at: number, count: number, into: BitBlock): void {
+  loadBitBlock(into, WINDOWS[i], at % FRAME_BYTES, count);
 }
 
 function bitopTakesTwo(operation: string): string {

@@ -169,11 +169,11 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
     if (record === WRONG) return;
     const tail = call.arg(2);
     let length = tail.length;
-    if (length + (record === 0 ? 0 : call.stringOf(record).length) > BRIEF_BYTES_MAX) call.timeAlone();
+    if (length + (record === 0 ? 0 : call.keyspace.records.valueLength(record)) > BRIEF_BYTES_MAX) call.timeAlone();
     if (record === 0) {
       call.strings.set(call.database, call.arg(1), tail, NO_EXPIRY);
     } else {
-      if (!fits(call, call.stringOf(record).length, length)) return;
+      if (!fits(call, call.keyspace.records.valueLength(record), length)) return;
       length = call.strings.append(call.database, record, tail);
     }
     call.changed(1, 'append');
@@ -196,7 +196,7 @@ export const stringHandlers: Handlers<typeof string, Handler> = {
     if (record === WRONG) return;
     const bytes = call.arg(3);
     if (bytes.length === 0) {
-      call.reply.integer(record === 0 ? 0 : call.stringOf(record).length);
+      call.reply.integer(record === 0 ? 0 : call.keyspace.records.valueLength(record));
       return;
     }
     if (!fits(call, offset, bytes.length)) return;
