@@ -143,7 +143,7 @@ export class Eviction {
         this.keyspace.reclaim(AFTER_ONE_STEP);
       } else if (compression.relieve() || (compression.isReceiving && compression.reserve.borrow(limitBytes))) {
         // The same holds for memory that compression wins.
-        if (isForWrite && compression.isFarAbove) continue;
+        if (isForWrite && compression.holdsWrites) continue;
       } else if (this.policy.keys !== 'none' && this.evictOne()) {
         // One key is gone.
       } else if (!compression.insist()) {

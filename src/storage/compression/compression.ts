@@ -101,6 +101,8 @@ export class Compression implements HotValueOwner, Sweeper {
   /** See `Facts`, and `savedBytesMaxOf`. */
   private reachedBytes = 0;
   private capBytes = 0;
+  /** The least that the data have taken since the limit was last lowered. */
+  private toleratedBytes = 0;
   private insistingTicks = 0;
   private receivingTicks = 0;
   private budgetBytes = PLAIN_BYTES_MIN;
@@ -152,6 +154,11 @@ export class Compression implements HotValueOwner, Sweeper {
   get isFarAbove(): boolean {
     const { long } = this.converter;
     return this.usedBytes - (long.count === 1 ? long.bytes : 0) > this.limitBytes * EXCESS_FACTOR;
+  }
+
+  /** Whether a write must do more work first. After the limit was lowered, it does only as much as writes have added. */
+  get holdsWrites(): boolean {
+    return this.isFarAbove && this.usedBytes > this.toleratedBytes * EXCESS_FACTOR;
   }
 
   /** Whether keys have lately arrived that had fitted elsewhere. */
@@ -226,6 +233,7 @@ export class Compression implements HotValueOwner, Sweeper {
     this.reserve.limitBytes = this.host?.limitBytes() ?? Infinity;
     // Whoever lowers the limit has compared it with the used memory, which may have had no reserve yet.
     if (this.isActive && this.limitBytes < formerBytes) this.reserve.borrow();
+    this.toleratedBytes = Math.min(this.usedBytes, this.limitBytes < formerBytes ? Infinity : this.toleratedBytes);
     const wantedBytes = Math.max(PLAIN_BYTES_MIN, this.usedBytes * PLAIN_SHARE);
     this.budgetBytes = Math.floor(Math.min(wantedBytes, PLAIN_BYTES_MAX, this.limitBytes * PLAIN_SHARE_OF_LIMIT));
   }

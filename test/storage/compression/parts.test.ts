@@ -145,6 +145,15 @@ test('an LREM that changes all nodes does not make them plain together', () => {
   expect(say('LINDEX k 1234')).toContain(documentOf(1234));
 });
 
+test('a write after a much lower limit does not wait for all the work', () => {
+  const { keyspace, say, values } = start({ maxmemory: '64mb' });
+  for (let i = 0; i < 8000; i++) say(`HSET k f${i}`, documentOf(i));
+  const makeRoom = keyspace.eviction.makeRoom.bind(keyspace.eviction);
+  keyspace.eviction.makeRoom = (limitBytes, _, isForWrite) => makeRoom(limitBytes, () => true, isForWrite);
+  say('CONFIG SET maxmemory 2mb');
+  expect([say('SET other 1'), values.count < 500]).toEqual(['+OK\r\n', true]);
+});
+
 test('a hot field is read without decompression', () => {
   const { pass, say, values } = start({ 'value-compression': 'yes' });
   for (let i = 0; i < 1000; i++) say(`HSET k f${i}`, documentOf(i));
