@@ -141,7 +141,7 @@ export class Eviction {
       if (this.keyspace.lazyFrees.pending > 0) {
         // A large value is freed in steps. No key must go, and no write must fail, for memory that is about to come back.
         this.keyspace.reclaim(AFTER_ONE_STEP);
-      } else if (compression.relieve() || (compression.isReceiving && compression.reserve.borrow(limitBytes))) {
+      } else if (compression.relieve() || (compression.regime.isReceiving && compression.reserve.borrow(limitBytes))) {
         // The same holds for memory that compression wins.
         if (isForWrite && compression.holdsWrites) continue;
       } else if (this.policy.keys !== 'none' && this.evictOne()) {

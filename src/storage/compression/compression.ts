@@ -6,8 +6,7 @@
  * share of the memory, however fast they arrive, whether from clients, a master, a move or a file.
  *
  * Hot values (hot-values.ts) stay plain, and so do those that do not shrink. Sweeps (sweeps.ts) find whatever the queue has
- * missed. policy.ts chooses the state. It *insists* for some seconds if a pause would lose data: when nothing can be
- * evicted, or when keys arrive that have fitted elsewhere. Those may also use the reserve (reserve.ts).
+ * missed. regime.ts has the state.
  *
  * Blocks are replaced only between two commands, except that a command makes plain what it is about to change.
  */
@@ -20,16 +19,10 @@ import { VALUE_BYTES_MAX } from './codec';
 import { Converter, type Goal } from './converter';
 import { DensityProbe } from './density-probe';
 import { HotValues, type HotValueOwner } from './hot-values';
-import {
-  AMPLE_SHARE,
-  fitsPlain,
-  isCompressing,
-  savedBytesMaxOf,
-  stateOf,
-  type CompressionState,
-  type Facts,
-} from './policy';
+import { AMPLE_SHARE, type Facts } from './policy';
 import { Queue, WHOLE, type Place } from './queue';
+import { Regime } from './regime';
+import { Renewal } from './renewal';
 import { Reserve } from './reserve';
 import { Sweeps, type Sweeper } from './sweeps';
 import { Trials } from './trials';
@@ -50,11 +43,6 @@ const HELD_BYTES_MAX = MIB;
 const ESTIMATING_SHARE = 1 / 8;
 /** The data may exceed their limit by this factor while a sweep looks for gains. A replica may stay there. */
 const EXCESS_FACTOR = 1 + 1 / 64;
-const INSISTING_TICKS = 5;
-/** Dictionaries contain parts of values that may have been deleted since. The page on security states this time. */
-const RENEWAL_MS = 12 * 60 * MINUTE_MS;
-/** A closed dictionary is not worth its memory if it holds less than this multiple of that. */
-const SPARSE_FACTOR = 4;
 /** A write that needs room stops helping a sweep after so many steps without gain. */
 const FRUITLESS_STEPS_MAX = 64;
 const STEPS_PER_TIDY = 16_384;
@@ -71,53 +59,43 @@ export interface CompressionHost {
 }
 
 export class Compression implements HotValueOwner, Sweeper {
-  state: CompressionState = 'off';
   /** While it is false, nothing is compressed. */
   isActive = false;
   /** Whether reads and writes must be reported here. That is true whenever something is compressed or queued. */
   isListening = false;
   /** Whether `catchUp` must be called after this command. */
   isBehind = false;
-  isInherited = false;
-  lacksTime = false;
-  /** What the host has said last. */
-  savedBytesMax = 0;
   /** The memory that a plain byte took when all values had last been tried, or else an estimate; null before both. */
   density: number | null = null;
   /** The time that was spent on anything but reads. */
   workMs = 0;
   readonly converter: Converter;
   readonly reserve: Reserve;
+  readonly regime: Regime;
   /** The internal databases in which large values are being loaded. */
   readonly drafts = new Set<Database>();
 
   private readonly queue = new Queue();
   private readonly trials = new Trials();
+  private readonly renewal = new Renewal();
   private readonly sweeps: Sweeps;
   private readonly probe: DensityProbe;
   private hot: HotValues | null = null;
   private host: CompressionHost | null = null;
-  private mode: boolean | 'auto' = false;
-  /** See `Facts`, and `savedBytesMaxOf`. */
-  private reachedBytes = 0;
-  private capBytes = 0;
   /** The least that the data have taken since the limit was last lowered. */
   private toleratedBytes = 0;
-  private insistingTicks = 0;
-  private receivingTicks = 0;
   private budgetBytes = PLAIN_BYTES_MIN;
   private steps = 0;
   private evictedKeys = 0;
   private isEvicting = false;
   private tickedAtMs = 0;
-  private renewedAtMs = 0;
-  private isRenewing = false;
   private readonly found: Address[] = [];
   private readonly convertLong = (place: Place): void => void this.convert(place, 0);
 
   constructor(private readonly keyspace: Keyspace) {
     this.converter = new Converter(keyspace);
     this.reserve = new Reserve(keyspace);
+    this.regime = new Regime(keyspace, this.reserve);
     this.sweeps = new Sweeps(keyspace, this);
     this.probe = new DensityProbe(keyspace);
   }
@@ -141,13 +119,9 @@ export class Compression implements HotValueOwner, Sweeper {
     return this.usedBytes / this.plainBytes || 1;
   }
 
-  get fitsPlain(): boolean {
-    return fitsPlain(this.facts('review'));
-  }
-
   /** Whether a load must call `catchUp` and `fit` before its value is complete. */
   get needsTurn(): boolean {
-    return this.isBehind || ((this.isActive || this.isAllowed) && this.isFarAbove);
+    return this.isBehind || ((this.isActive || this.regime.mayBegin) && this.isFarAbove);
   }
 
   /** Whether the data are far above their limit. One long value does not count, because it may be arriving or waiting. */
@@ -159,11 +133,6 @@ export class Compression implements HotValueOwner, Sweeper {
   /** Whether a write must do more work first. After the limit was lowered, it does only as much as writes have added. */
   get holdsWrites(): boolean {
     return this.isFarAbove && this.usedBytes > this.toleratedBytes * EXCESS_FACTOR;
-  }
-
-  /** Whether keys have lately arrived that had fitted elsewhere. */
-  get isReceiving(): boolean {
-    return this.receivingTicks > 0;
   }
 
   get spentMs(): number {
@@ -180,7 +149,7 @@ export class Compression implements HotValueOwner, Sweeper {
   // ── the state ────────────────────────────────────────────────────────────────────────────────────────────────
 
   turn(mode: boolean | 'auto'): void {
-    this.mode = mode;
+    this.regime.mode = mode;
     this.isListening = this.isActive;
     this.measure();
     this.review('review');
@@ -188,25 +157,25 @@ export class Compression implements HotValueOwner, Sweeper {
 
   /** Compresses even if that is not wanted here. Only a keyspace with a limit does so. */
   inherit(isInherited: boolean): void {
-    this.isInherited = isInherited && this.host !== null;
-    this.turn(this.mode);
+    this.regime.isInherited = isInherited && this.host !== null;
+    this.turn(this.regime.mode);
   }
 
   /** Must be called several times a second. A replica must not begin, because its master may know a reason against that. */
   decide(mayBegin: boolean): void {
     this.review(mayBegin ? 'decision' : 'review');
-    const isDeaf = this.trials.endRound(this.mode === 'auto' && this.insistingTicks === 0);
+    const isDeaf = this.trials.endRound(this.regime.mode === 'auto' && !this.regime.insists);
     // Reports cost a write some percent (measured), so a node that gains nothing by them does without.
     const isUnused = this.values.count === 0 && this.queue.length === 0 && !this.hot?.heldBytes;
-    this.isListening = this.isActive && !(isUnused && (this.state === 'paused' || isDeaf));
-    this.trials.hasSkipped ||= this.state === 'paused' && !this.isListening;
+    this.isListening = this.isActive && !(isUnused && (this.regime.isPaused || isDeaf));
+    this.trials.hasSkipped ||= this.regime.isPaused && !this.isListening;
   }
 
   /** Ends a pause, and prevents one for some seconds. Returns whether that may gain memory. */
-  insist(): boolean {
-    const wasPaused = this.state === 'paused';
+  insist(isReceiving = false): boolean {
+    const wasPaused = this.regime.isPaused;
     const wasDeaf = this.isListening !== this.isActive;
-    this.insistingTicks = INSISTING_TICKS;
+    this.regime.insist(isReceiving);
     this.trials.hasSkipped ||= wasDeaf;
     this.isListening = this.isActive;
     if (wasPaused) this.review('review');
@@ -215,20 +184,21 @@ export class Compression implements HotValueOwner, Sweeper {
 
   /** Must be called while a move, a restore or an import brings keys. */
   receive(): void {
-    this.receivingTicks = INSISTING_TICKS;
-    this.insist();
+    this.insist(true);
   }
 
   /** Must be called several times a second, between commands. */
   estimate(): void {
-    if (this.isActive || !this.isAllowed || this.usedBytes <= this.limitBytes * ESTIMATING_SHARE) this.probe.cancel();
+    if (this.isActive || !this.regime.mayBegin || this.usedBytes <= this.limitBytes * ESTIMATING_SHARE)
+      this.probe.cancel();
     else this.density = this.probe.step() ?? this.density;
   }
 
   /** Reads the limits, and the memory of the dictionaries. */
   measure(): void {
     if (this.isActive) this.converter.learners.tidy();
-    this.savedBytesMax = this.mode === 'auto' ? (this.host?.savedBytesMax() ?? 0) : this.mode ? Infinity : 0;
+    this.regime.allowedBytes =
+      this.regime.mode === 'auto' ? (this.host?.savedBytesMax() ?? 0) : this.regime.mode ? Infinity : 0;
     const formerBytes = this.limitBytes;
     this.reserve.limitBytes = this.host?.limitBytes() ?? Infinity;
     // Whoever lowers the limit has compared it with the used memory, which may have had no reserve yet.
@@ -238,50 +208,16 @@ export class Compression implements HotValueOwner, Sweeper {
     this.budgetBytes = Math.floor(Math.min(wantedBytes, PLAIN_BYTES_MAX, this.limitBytes * PLAIN_SHARE_OF_LIMIT));
   }
 
-  private facts(occasion: Facts['occasion']): Facts {
-    const { isInherited, lacksTime, mode, reachedBytes, values } = this;
-    return {
-      mode,
-      before: this.state,
-      occasion,
-      isInherited,
-      plainShare: (this.keyspace.eviction.takenBytes + values.savedBytes) / this.limitBytes,
-      hasCompressed: values.count > 0,
-      savedBytes: values.savedBytes - this.reserve.bytes,
-      allowedBytes: this.savedBytesMax,
-      reachedBytes,
-      lacksTime,
-      insists: this.insistingTicks > 0,
-    };
-  }
-
   private review(occasion: Facts['occasion']): void {
-    const wasOn = this.isOn;
-    this.reachedBytes = Math.max(this.reachedBytes, this.values.savedBytes - this.reserve.bytes);
-    const facts = this.facts(occasion);
-    this.state = stateOf(facts);
-    this.capBytes = savedBytesMaxOf(facts);
-    if (this.state === 'off' || this.state === 'expanding') this.reachedBytes = 0;
-    if (this.isOn === wasOn) return;
+    const wasOn = this.regime.isOn;
+    this.regime.review(occasion);
+    if (this.regime.isOn === wasOn) return;
     if (wasOn) return this.sweeps.stop();
-    if (!this.isActive) this.renewedAtMs = this.keyspace.nowMs;
+    if (!this.isActive) this.renewal.atMs = this.keyspace.nowMs;
     this.hot ??= new HotValues(this);
     this.isActive = this.isListening = true;
     this.measure();
     this.beginSweep();
-  }
-
-  private get isOn(): boolean {
-    return isCompressing(this.state);
-  }
-
-  private get isAllowed(): boolean {
-    return this.mode === 'auto' && this.savedBytesMax > 0;
-  }
-
-  /** The state says whether the cap is reached only as of the last review. */
-  private get mayGrow(): boolean {
-    return this.isOn && (this.capBytes === Infinity || this.values.savedBytes - this.reserve.bytes < this.capBytes);
   }
 
   private get limitBytes(): number {
@@ -304,12 +240,12 @@ export class Compression implements HotValueOwner, Sweeper {
   }
 
   added(database: Database, record: Address): void {
-    if (this.mayGrow) this.enqueue(database, record);
+    if (this.regime.mayGrow) this.enqueue(database, record);
     else this.trials.hasSkipped = true;
   }
 
   addedPart(database: Database, part: number, bytes: number): void {
-    if (!this.mayGrow) this.trials.hasSkipped = true;
+    if (!this.regime.mayGrow) this.trials.hasSkipped = true;
     else if (this.admits(database, bytes)) this.push(database, part, bytes);
   }
 
@@ -355,7 +291,7 @@ export class Compression implements HotValueOwner, Sweeper {
     // Every collection is changed in place. So it stays plain for a while, but only if the memory is not needed.
     const hasRoom = this.usedBytes < this.limitBytes * AMPLE_SHARE;
     const mayStay = hasRoom && this.trials.editedBytes < this.limitBytes * PLAIN_SHARE;
-    if (mayStay && this.isOn && records.type(record) !== TYPE_STRING) {
+    if (mayStay && this.regime.isOn && records.type(record) !== TYPE_STRING) {
       records.setForm(record, FORM_EDITED);
       this.trials.editedBytes += records.sizeOf(record);
       this.sweeps.want(MINUTE_MS);
@@ -388,8 +324,8 @@ export class Compression implements HotValueOwner, Sweeper {
 
   private admits(database: Database, bytes: number): boolean {
     if (database.index === INTERNAL_DATABASE && database.heir === null) return false;
-    this.trials.hasSkipped ||= this.state === 'paused';
-    return this.state !== 'paused' && this.trials.isWorthTrying(database, bytes);
+    this.trials.hasSkipped ||= this.regime.isPaused;
+    return !this.regime.isPaused && this.trials.isWorthTrying(database, bytes);
   }
 
   private push(database: Database, part: number, bytes: number): void {
@@ -426,14 +362,14 @@ export class Compression implements HotValueOwner, Sweeper {
 
   /** Does one step that may spare an eviction or a refusal. Returns false if there is none. */
   relieve(): boolean {
-    if (!this.isOn && this.isAllowed) {
+    if (!this.regime.isOn && this.regime.mayBegin) {
       // A replica may have come since the last measurement.
       this.measure();
       this.review('shortage');
     }
-    if (!this.isActive || this.state === 'paused') return false;
+    if (!this.isActive || this.regime.isPaused) return false;
     // The first eviction and each refusal are worth a longer search than one more eviction is.
-    const isUrgent = !this.isEvicting || this.insistingTicks > 0;
+    const isUrgent = !this.isEvicting || this.regime.insists;
     const isPatient = isUrgent && this.usedBytes < this.limitBytes * EXCESS_FACTOR;
     const startMs = this.values.clockMs();
     let hasWorked = true;
@@ -466,31 +402,30 @@ export class Compression implements HotValueOwner, Sweeper {
     let isDone = false;
     do {
       this.values.copies.rewind();
-      if (this.hot?.review(this.isOn ? this.budgetBytes : 0) === true) continue;
-      if (this.state !== 'paused' && long.step(false, this.convertLong)) continue;
+      if (this.hot?.review(this.regime.isOn ? this.budgetBytes : 0) === true) continue;
+      if (!this.regime.isPaused && long.step(false, this.convertLong)) continue;
       if (this.queue.hasRested) this.takeQueued();
-      else if (this.sweeps.isRunning && (this.isRenewing || this.state !== 'paused')) this.continueSweep();
+      else if (this.sweeps.isRunning && (this.renewal.isRunning || !this.regime.isPaused)) this.continueSweep();
       else isDone = true;
     } while (!isDone && !isTimeUp());
-    if (isDone && this.state === 'expanding') this.review('review');
+    if (isDone && this.regime.state === 'expanding') this.review('review');
     this.workMs += this.values.clockMs() - startMs;
     return isDone && !long.isAside;
   }
 
   /** Must be called about once per second. It replaces no block. */
   tick(): void {
-    this.insistingTicks = Math.max(0, this.insistingTicks - 1);
-    this.receivingTicks = Math.max(0, this.receivingTicks - 1);
-    if (this.isActive || this.mode === 'auto') this.measure();
+    this.regime.tick();
+    if (this.isActive || this.regime.mode === 'auto') this.measure();
     if (!this.isActive) return;
     const { converter, sweeps, trials } = this;
     const { eviction, nowMs } = this.keyspace;
     const backMs = Math.max(0, this.tickedAtMs - nowMs);
     sweeps.setBack(backMs);
-    this.renewedAtMs -= backMs;
+    this.renewal.atMs -= backMs;
     this.tickedAtMs = nowMs;
     this.review('review');
-    if (this.state === 'off' && !this.isBusy) return this.deactivate();
+    if (this.regime.state === 'off' && !this.isBusy) return this.deactivate();
     this.queue.tick();
     converter.long.tick();
     this.values.copies.dropLong();
@@ -499,11 +434,11 @@ export class Compression implements HotValueOwner, Sweeper {
     this.evictedKeys = eviction.evictedKeys;
     this.hot?.beginReview(this.budgetBytes);
     this.retireDictionaries();
-    if (converter.learners.hasFounded || (trials.hasSkipped && this.state === 'on')) sweeps.want(0);
-    if (this.isOn && !sweeps.isRunning && !trials.hasSkipped) this.density = this.storedShare;
+    if (converter.learners.hasFounded || (trials.hasSkipped && this.regime.state === 'on')) sweeps.want(0);
+    if (this.regime.isOn && !sweeps.isRunning && !trials.hasSkipped) this.density = this.storedShare;
     // A value that is compressed anew may grow a little, which must not evict a key when compression was just turned off.
-    const isDue = (this.isOn || this.isRenewing) && sweeps.isDue;
-    if ((isDue || this.state === 'expanding') && !sweeps.isSweepingAll) this.beginSweep();
+    const isDue = (this.regime.isOn || this.renewal.isRunning) && sweeps.isDue;
+    if ((isDue || this.regime.state === 'expanding') && !sweeps.isSweepingAll) this.beginSweep();
   }
 
   private deactivate(): void {
@@ -517,12 +452,16 @@ export class Compression implements HotValueOwner, Sweeper {
     const { usedBytes } = arena;
     const place = this.queue.take();
     const wasSampling = this.trials.isSampling(place.database);
-    const position = this.convert(place, 0);
-    if (position !== Infinity && !this.sweeps.continueWith(place, position)) this.trials.hasSkipped = true;
+    this.beginConverting(place);
     this.trials.hasSkipped ||= wasSampling && !this.trials.isSampling(place.database);
     if (place.part === WHOLE) eviction.s3fifo?.shrank(Math.max(0, usedBytes - arena.usedBytes));
     // No tick comes while a node loads its files.
     if (++this.steps % STEPS_PER_TIDY === 0) this.measure();
+  }
+
+  private beginConverting(place: Place): void {
+    const position = this.convert(place, 0);
+    if (position !== Infinity && !this.sweeps.continueWith(place, position)) this.trials.hasSkipped = true;
   }
 
   /** Gives the keys with this hash the form that they should have now. Returns the next position in a large collection. */
@@ -531,14 +470,14 @@ export class Compression implements HotValueOwner, Sweeper {
     const { converter, found } = this;
     const { records, types } = this.keyspace;
     const isHeld = this.hot?.isHeld(database, hash) === true;
-    const goal: Goal = this.state === 'expanding' || this.state === 'off' ? 'expand' : 'compress';
+    const goal: Goal = this.regime.state === 'expanding' || this.regime.state === 'off' ? 'expand' : 'compress';
     let next = Infinity;
     try {
       for (let i = database.keys.collectHash(slot, hash >>> 0, found) - 1; i >= 0; i--) {
         const record = found[i];
         if (records.hasRoot(record)) {
           // A part that is queued was counted against the cap already.
-          const mayCompress = part !== WHOLE || (this.mayGrow && this.state !== 'paused');
+          const mayCompress = part !== WHOLE || (this.regime.mayGrow && !this.regime.isPaused);
           const staysPlain = isHeld && types.open(database, record).hasFewParts;
           const own = goal === 'compress' && (staysPlain || !mayCompress) ? 'renew' : goal;
           this.trials.hasSkipped ||= !mayCompress;
@@ -582,9 +521,7 @@ export class Compression implements HotValueOwner, Sweeper {
   }
 
   release(database: Database, slot: number, hash: number): void {
-    const place = { database, slot, hash, part: WHOLE };
-    const position = this.convert(place, 0);
-    if (position !== Infinity && !this.sweeps.continueWith(place, position)) this.trials.hasSkipped = true;
+    this.beginConverting({ database, slot, hash, part: WHOLE });
   }
 
   // ── sweeps ───────────────────────────────────────────────────────────────────────────────────────────────────
@@ -594,9 +531,10 @@ export class Compression implements HotValueOwner, Sweeper {
   }
 
   chooser(database: Database): (record: Address) => boolean {
-    const { converter, state, trials, values } = this;
+    const { converter, trials, values } = this;
+    const { state } = this.regime;
     const { records } = this.keyspace;
-    const takesPlain = this.mayGrow && state !== 'paused';
+    const takesPlain = this.regime.mayGrow && state !== 'paused';
     trials.hasSkipped ||= !takesPlain;
     return (record) => {
       if (records.hasRoot(record)) return takesPlain || values.partCount > 0;
@@ -608,7 +546,7 @@ export class Compression implements HotValueOwner, Sweeper {
   /** Begins a sweep for the values that are known to be plain. Returns whether one runs that may gain memory. */
   private hasSweep(isUrgent: boolean): boolean {
     const { trials } = this;
-    if (!this.mayGrow || this.sweeps.isRunning) return this.mayGrow;
+    if (!this.regime.mayGrow || this.sweeps.isRunning) return this.regime.mayGrow;
     const hasUntried = trials.hasSkipped || trials.untriedBytes > this.limitBytes * PLAIN_SHARE_OF_LIMIT;
     if (isUrgent && hasUntried) trials.tryAll(this.databases());
     const isDue = trials.editedBytes > 0 || (isUrgent && (hasUntried || this.converter.learners.hasFounded));
@@ -617,17 +555,9 @@ export class Compression implements HotValueOwner, Sweeper {
   }
 
   private retireDictionaries(): void {
-    const { nowMs } = this.keyspace;
-    const { dictionaries } = this.values;
-    const renews = Math.abs(nowMs - this.renewedAtMs) >= RENEWAL_MS;
-    for (const dictionary of dictionaries) {
-      const isSparse = dictionary.isClosed && dictionary.heldBytes < dictionary.memoryBytes * SPARSE_FACTOR;
-      dictionary.isRetired ||= renews || isSparse;
-      if (dictionary.isRetired && !this.sweeps.isSweepingAll) this.sweeps.want(0);
-    }
-    this.isRenewing = (renews || this.isRenewing) && dictionaries.some(({ isRetired }) => isRetired);
-    if (!renews) return;
-    this.renewedAtMs = nowMs;
+    const retired = this.renewal.retire(this.values.dictionaries, this.keyspace.nowMs);
+    if (retired === 'some' && !this.sweeps.isSweepingAll) this.sweeps.want(0);
+    if (retired !== 'all') return;
     this.converter.learners.forget();
     this.beginSweep();
   }

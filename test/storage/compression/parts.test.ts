@@ -62,7 +62,7 @@ describe.each(Object.entries(KINDS))('%s', (_, kind) => {
     say('SAVE');
     const loaded = start();
     // A node that loads is busy, so it compresses only what it must.
-    loaded.keyspace.compression.lacksTime = true;
+    loaded.keyspace.compression.regime.lacksTime = true;
     const loader = new RdbLoader(loaded.keyspace, fileOf(readFileSync(join(dir, 'dump.rdb'))), {
       dividesValues: true,
       keepsExpired: true,
@@ -164,7 +164,7 @@ test('a hot field is read without decompression', () => {
 });
 
 test('a hash with a long value is small, and passes for a table from then on', () => {
-  const { keyspace, say } = start({ maxmemory: '0' });
+  const { keyspace, say } = start({ maxmemory: '0', dir: makeFolder() });
   const encoding = (): string => say('OBJECT ENCODING k').split('\r\n')[1];
   say('HSET k a 1 b 2');
   expect(encoding()).toBe('listpack');
@@ -237,9 +237,9 @@ describe('a string of many frames', () => {
       ':20\r\n',
       true,
     ]);
-    keyspace.compression.lacksTime = true;
+    keyspace.compression.regime.lacksTime = true;
     pass();
-    expect(keyspace.compression.state).toBe('paused');
+    expect(keyspace.compression.regime.state).toBe('paused');
     for (const line of ['MULTI', ...keys.map((key) => `SETBIT ${key} 7 1`), 'EXEC']) say(line);
     expect(keyspace.eviction.usedBytes).toBeLessThan(6 * MIB);
     pass();

@@ -57,9 +57,10 @@ function hasPlainReplica({ replication }: DataNode): boolean {
 function obstacleOf(node: DataNode): 'replica' | 'disk' | 'setting' | null {
   const { compression, eviction } = node.keyspace;
   const { maxmemory, 'value-compression': mode } = node.settings.values;
-  if (compression.state === 'kept') return 'setting';
+  if (compression.regime.state === 'kept') return 'setting';
   if (mode !== 'auto' || maxmemory < LIMIT_BYTES_MIN || eviction.usedBytes < maxmemory * AMPLE_SHARE) return null;
-  if (compression.state !== 'capped' && (compression.savedBytesMax > 0 || compression.isInherited)) return null;
+  if (compression.regime.state !== 'capped' && (compression.regime.allowedBytes > 0 || compression.regime.isInherited))
+    return null;
   return hasPlainReplica(node) ? 'replica' : 'disk';
 }
 
@@ -96,7 +97,7 @@ export class CompressionDriver {
     this.tickMs = tickMs;
     this.busyMs = busyMs;
     // Half of the share ends a pause, so that a node near it does not compress what it will evict in the next one.
-    compression.lacksTime = this.busyShare > (compression.lacksTime ? BUSY_SHARE / 2 : BUSY_SHARE);
+    compression.regime.lacksTime = this.busyShare > (compression.regime.lacksTime ? BUSY_SHARE / 2 : BUSY_SHARE);
   }
 
   private note(): void {
@@ -104,10 +105,11 @@ export class CompressionDriver {
     const { compression } = keyspace;
     if (isReplica) this.isNoted = false;
     if (isReplica || persistence.isLoading || isKeyspaceFrozen || controlPlane?.isPending === true) return;
-    if (compression.isInherited) {
+    if (compression.regime.isInherited) {
       this.isNoted = true;
       const { maxmemory, 'value-compression': mode } = settings.values;
-      if (compression.fitsPlain || mode !== 'auto' || memory.usedBytes() <= maxmemory) compression.inherit(false);
+      if (compression.regime.fitsPlain || mode !== 'auto' || memory.usedBytes() <= maxmemory)
+        compression.inherit(false);
     }
     if (compression.isActive === this.isNoted) return;
     this.isNoted = compression.isActive;
@@ -124,8 +126,8 @@ export function* compressionSamples({ keyspace }: DataNode): Iterable<Sample> {
 
 /** Other fields tell of a pause and of a cap. A node that compresses only what it has inherited is said to keep that. */
 function shownState({ keyspace: { compression }, settings }: DataNode): string {
-  if (!isCompressing(compression.state)) return compression.state;
-  return settings.values['value-compression'] === false && !compression.fitsPlain ? 'kept' : 'on';
+  if (!isCompressing(compression.regime.state)) return compression.regime.state;
+  return settings.values['value-compression'] === false && !compression.regime.fitsPlain ? 'kept' : 'on';
 }
 
 /** The fields of INFO. A node that has never compressed has at most three, because INFO is polled often. */
@@ -133,7 +135,7 @@ export function compressionFields(node: DataNode): Fields {
   const { compression, records } = node.keyspace;
   const { count, partCount } = records.compressed;
   const obstacle = obstacleOf(node);
-  const savedBytesMax = Math.floor(Math.min(UNLIMITED_BYTES, compression.savedBytesMax));
+  const savedBytesMax = Math.floor(Math.min(UNLIMITED_BYTES, compression.regime.allowedBytes));
   const offer = {
     ...(savedBytesMax > 0 && { slotcache_compression_saved_bytes_max: savedBytesMax }),
     ...(compression.density !== null && { slotcache_compression_density: fixed(compression.density, 3) }),
@@ -142,7 +144,7 @@ export function compressionFields(node: DataNode): Fields {
   if (!compression.isActive && compression.workMs === 0) return offer;
   return {
     ...offer,
-    slotcache_compression_paused: Number(compression.state === 'paused'),
+    slotcache_compression_paused: Number(compression.regime.state === 'paused'),
     slotcache_compression: shownState(node),
     slotcache_compression_running: Number(compression.isBusy),
     slotcache_compressed_keys: count - partCount,
