@@ -390,7 +390,9 @@ export class Compression implements HotValueOwner, Sweeper {
     this.insist();
     // A sweep that has gained nothing for a while must go on too, because no other work may run during a load.
     sweeps.fruitlessSteps = 0;
-    while (this.usedBytes > this.limitBytes && sweeps.fruitlessSteps < FRUITLESS_STEPS_MAX && this.relieve());
+    // After the limit was lowered, the rest is left to `run`, because the node must go on answering.
+    const goalBytes = Math.max(this.limitBytes, this.toleratedBytes);
+    while (this.usedBytes > goalBytes && sweeps.fruitlessSteps < FRUITLESS_STEPS_MAX && this.relieve());
     this.reserve.borrow();
   }
 
