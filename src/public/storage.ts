@@ -39,15 +39,14 @@ export {
   ENCODING_RAW,
   ENCODING_SKIPLIST,
   ENCODING_STREAM,
-  NO_EXPIRY,
-  Records,
   TYPE_HASH,
   TYPE_LIST,
   TYPE_SET,
   TYPE_SORTED_SET,
   TYPE_STREAM,
   TYPE_STRING,
-} from '../storage/memory/records';
+} from '../storage/memory/record-kinds';
+export { NO_EXPIRY, Records } from '../storage/memory/records';
 export { crc64 } from '../storage/rdb/crc64';
 export { Dumps } from '../storage/rdb/dumps';
 export { RdbFeed } from '../storage/rdb/feed';

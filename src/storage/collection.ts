@@ -18,7 +18,8 @@ import type { Database } from './database';
 import type { Keyspace } from './keyspace';
 import { Listpack, LISTPACK_EMPTY_BYTES } from './structures/listpack';
 import type { ReclaimJob } from './memory/reclaimer';
-import { ENCODING_LISTPACK, NO_EXPIRY, ROOT_BYTES, type Records } from './memory/records';
+import { ENCODING_LISTPACK } from './memory/record-kinds';
+import { NO_EXPIRY, ROOT_BYTES, type Records } from './memory/records';
 import type { MemberRecoding } from './structures/member-recoding';
 import type { KeyedCommand } from './tables/lookahead';
 

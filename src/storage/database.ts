@@ -17,7 +17,8 @@ import type { Address } from './memory/arena';
 import { KeyIndex } from './tables/key-index';
 import type { KeyProbe } from './key-probe';
 import type { Keyspace } from './keyspace';
-import { FORM_PLAIN, NO_EXPIRY, TYPE_FIRST_MODULE, TYPE_STRING, type Records } from './memory/records';
+import { FORM_PLAIN, TYPE_FIRST_MODULE, TYPE_STRING } from './memory/record-kinds';
+import { NO_EXPIRY, type Records } from './memory/records';
 
 /** How many expired keys that may not be deleted `randomRecord` draws before it returns one of them. */
 const EXPIRED_DRAWS_MAX = 100;

@@ -21,6 +21,7 @@ export { AofLoader } from './aof/loader';
 export { readAofTail } from './aof/tail';
 export { AofWriter } from './aof/writer';
 export { Collection } from './collection';
+export { FRAME_BYTES } from './compression/frames';
 export { AMPLE_SHARE, isCompressing } from './compression/policy';
 export { COMPRESSED_FIELD } from './compression/compression';
 export { Database } from './database';
@@ -49,9 +50,6 @@ export {
   ENCODING_NAMES,
   ENCODING_QUICKLIST,
   ENCODING_RAW,
-  NO_EXPIRY,
-  Records,
-  ROOT_BYTES,
   ENCODING_HASHTABLE,
   TYPE_HASH,
   WIDE_HASH_BYTES_MAX,
@@ -60,7 +58,8 @@ export {
   TYPE_SORTED_SET,
   TYPE_STREAM,
   TYPE_STRING,
-} from './memory/records';
+} from './memory/record-kinds';
+export { NO_EXPIRY, Records, ROOT_BYTES } from './memory/records';
 export { crc64 } from './rdb/crc64';
 export { Dumps } from './rdb/dumps';
 export { RdbFeed } from './rdb/feed';

@@ -9,7 +9,8 @@ import { Bytes, copyBytes, integerLength, isInt64, writeInteger, ZEROED_BYTES_MI
 import type { Address } from './memory/arena';
 import type { Database } from './database';
 import type { Keyspace } from './keyspace';
-import { ENCODING_EMBSTR, ENCODING_INT, ENCODING_RAW, NO_EXPIRY, TYPE_STRING } from './memory/records';
+import { ENCODING_EMBSTR, ENCODING_INT, ENCODING_RAW, TYPE_STRING } from './memory/record-kinds';
+import { NO_EXPIRY } from './memory/records';
 
 /** As the expiry of a write: keeps the expiry of the key. */
 export const KEEP_EXPIRY = -1;

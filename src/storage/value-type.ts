@@ -12,7 +12,7 @@ import type { Digest } from './digest';
 import type { Keyspace } from './keyspace';
 import type { MemoryEstimates } from './memory-usage';
 import type { Address } from './memory/arena';
-import { TYPES_MAX } from './memory/records';
+import { TYPES_MAX } from './memory/record-kinds';
 import type { ValueDecoder } from './rdb/decode';
 import type { ModuleId } from './rdb/modules';
 import type { RdbReader } from './rdb/reader';

@@ -1,14 +1,8 @@
 import { expect, test } from 'vitest';
 import { Bytes } from '../../src/base';
 import { Arena } from '../../src/storage/memory/arena';
-import {
-  ENCODING_RAW,
-  ENCODING_ROOT,
-  Records,
-  ROOT_BYTES,
-  TYPE_FIRST_MODULE,
-  TYPES_MAX,
-} from '../../src/storage/memory/records';
+import { ENCODING_RAW, ENCODING_ROOT, TYPE_FIRST_MODULE, TYPES_MAX } from '../../src/storage/memory/record-kinds';
+import { Records, ROOT_BYTES } from '../../src/storage/memory/records';
 
 test('a record keeps each type of a module, with and without a root', () => {
   const records = new Records(new Arena());

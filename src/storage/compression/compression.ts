@@ -14,7 +14,7 @@ import { CacheError, KIB, MIB, MINUTE_MS, type Bytes } from '../../base';
 import { INTERNAL_DATABASE, type Database } from '../database';
 import type { Keyspace } from '../keyspace';
 import type { Address } from '../memory/arena';
-import { FORM_COMPRESSED, FORM_EDITED, FORM_PLAIN, FORM_WAITING, TYPE_STRING } from '../memory/records';
+import { FORM_COMPRESSED, FORM_EDITED, FORM_PLAIN, FORM_WAITING, TYPE_STRING } from '../memory/record-kinds';
 import { VALUE_BYTES_MAX } from './codec';
 import { Converter, type Goal } from './converter';
 import { DensityProbe } from './density-probe';

@@ -7,7 +7,7 @@ import { Bytes, copyBytes, KIB, readInt32 } from '../../base';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
 import type { Address } from '../memory/arena';
-import { FORM_COMPRESSED, FORM_PLAIN, FORM_WAITING, TYPE_LIST } from '../memory/records';
+import { FORM_COMPRESSED, FORM_PLAIN, FORM_WAITING, TYPE_LIST } from '../memory/record-kinds';
 import { compress, VALUE_BYTES_MAX } from './codec';
 import { compressAtOnce, FRAME_BYTES, FRAMED_BYTES_MAX } from './frames';
 import { Learners } from './learners';

@@ -39,8 +39,6 @@ import {
   TYPES,
 } from './record-kinds';
 
-export * from './record-kinds';
-
 /** Stands for "the key does not expire". */
 export const NO_EXPIRY = 0;
 

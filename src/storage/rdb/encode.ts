@@ -7,7 +7,7 @@ import { Bytes } from '../../base';
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
 import type { Address } from '../memory/arena';
-import { TYPE_STRING } from '../memory/records';
+import { TYPE_STRING } from '../memory/record-kinds';
 import { RDB_STRING } from './format';
 import { MODULE_END, writeModuleId } from './modules';
 import type { RdbWriter } from './writer';

@@ -15,7 +15,8 @@ import { Int64 } from '../int64';
 import type { JobThreads } from '../jobs/job';
 import type { Keyspace } from '../keyspace';
 import type { Address } from '../memory/arena';
-import { ENCODING_ROOT, NO_EXPIRY } from '../memory/records';
+import { ENCODING_ROOT } from '../memory/record-kinds';
+import { NO_EXPIRY } from '../memory/records';
 import { ValueEncoder } from '../rdb/encode';
 import {
   OPCODE_AUX,

@@ -33,7 +33,7 @@ import type { Keyspace, KeyspaceObserver } from '../keyspace';
 import { memoryUsage } from '../memory-usage';
 import type { Address } from '../memory/arena';
 import { loadBytes } from '../memory/prefetch';
-import { TYPE_STRING } from '../memory/records';
+import { TYPE_STRING } from '../memory/record-kinds';
 import type { KeyIndex } from '../tables/key-index';
 import { HASH_LIMIT } from '../tables/tables';
 import { PartFormat, type SnapshotFormat } from './format';

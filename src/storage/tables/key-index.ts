@@ -9,7 +9,8 @@ import { SLOT_COUNT } from '../../slots';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address, type Arena } from '../memory/arena';
 import { homeOf, PAGE_HEADER_WORDS, type Pages } from './pages';
 import { ENTRY_BLOCKS, FETCH_MAX, fetchEntries, locateEntry, SCRATCH_ROW } from '../memory/prefetch';
-import { TYPES_MAX, type Records } from '../memory/records';
+import { TYPES_MAX } from '../memory/record-kinds';
+import { type Records } from '../memory/records';
 import { HASH_LIMIT, TABLE_WORDS, Tables } from './tables';
 
 /** Slots are counted in ranges of 32, so that `slotOfRank` needs about 32 steps instead of 512. */

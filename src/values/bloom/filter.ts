@@ -9,7 +9,7 @@ import { sum, type Bytes } from '../../base';
 import { Collection } from '../../storage/collection';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Address } from '../../storage/memory/arena';
 import type { ReclaimJob } from '../../storage/memory/reclaimer';
-import { ENCODING_ROOT } from '../../storage/memory/records';
+import { ENCODING_ROOT } from '../../storage/memory/record-kinds';
 import { itemHash } from './item-hash';
 import { layerMemory, Layers, ZEROS } from './layers';
 import { OPTION_NONSCALING, OPTION_WIDE_HASH, type FilterShape, type LayerShape } from './shape';

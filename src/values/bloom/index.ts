@@ -1,7 +1,7 @@
 /** Bloom filters as a value type. Commands, digests and comparisons all see a filter as its chunks: a header and pages. */
 import type { Bytes, Output } from '../../base';
 import { fixedWord } from '../../storage/journal';
-import { ENCODING_RAW, TYPE_FIRST_MODULE } from '../../storage/memory/records';
+import { ENCODING_RAW, TYPE_FIRST_MODULE } from '../../storage/memory/record-kinds';
 import { RDB_MODULE } from '../../storage/rdb/format';
 import { beginPart, writeNumber, writeText } from '../../storage/snapshot/command-words';
 import { valueType } from '../../storage/value-type';

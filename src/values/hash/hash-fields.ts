@@ -28,10 +28,10 @@ import {
   ENCODING_HASHTABLE_EX,
   ENCODING_LISTPACK_EX,
   ENCODING_WIDE_LISTPACK,
-  NO_EXPIRY,
   TYPE_HASH,
   WIDE_HASH_BYTES_MAX,
-} from '../../storage/memory/records';
+} from '../../storage/memory/record-kinds';
+import { NO_EXPIRY } from '../../storage/memory/records';
 import { TABLE_ROOT_BYTES, TableRoots } from '../../storage/structures/table-roots';
 import { TableWalk } from '../../storage/tables/table-walk';
 import { Tables } from '../../storage/tables/tables';

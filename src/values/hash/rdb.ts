@@ -18,8 +18,8 @@ import {
   ENCODING_LISTPACK_EX,
   ENCODING_ZIPLIST,
   ENCODING_ZIPMAP,
-  NO_EXPIRY,
-} from '../../storage/memory/records';
+} from '../../storage/memory/record-kinds';
+import { NO_EXPIRY } from '../../storage/memory/records';
 import { DUPLICATE_NAME, type ValueDecoder } from '../../storage/rdb/decode';
 import * as rdb from '../../storage/rdb/format';
 import { asListpack, asZiplist } from '../../storage/rdb/layouts';

@@ -1,6 +1,7 @@
 /** The value type of JSON documents, which Redis has as the module RedisJSON. */
 import { Bytes } from '../../base';
-import { ENCODING_RAW, ROOT_BYTES } from '../../storage/memory/records';
+import { ENCODING_RAW } from '../../storage/memory/record-kinds';
+import { ROOT_BYTES } from '../../storage/memory/records';
 import { RDB_MODULE } from '../../storage/rdb/format';
 import { beginModuleString } from '../../storage/rdb/modules';
 import { valueType } from '../../storage/value-type';

@@ -6,7 +6,12 @@ import { Bytes, type Output } from '../../base';
 import { fixedWord } from '../../storage/journal';
 import { extrapolate } from '../../storage/memory-usage';
 import { blockBytes, type Address } from '../../storage/memory/arena';
-import { ENCODING_LINKED_LIST, ENCODING_QUICKLIST, ENCODING_ZIPLIST, TYPE_LIST } from '../../storage/memory/records';
+import {
+  ENCODING_LINKED_LIST,
+  ENCODING_QUICKLIST,
+  ENCODING_ZIPLIST,
+  TYPE_LIST,
+} from '../../storage/memory/record-kinds';
 import { countElements, NO_LISTPACK, NOT_PACKED } from '../../storage/rdb/checks';
 import type { ValueDecoder } from '../../storage/rdb/decode';
 import {

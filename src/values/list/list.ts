@@ -28,7 +28,7 @@ import {
   type Listpack,
 } from '../../storage/structures/listpack';
 import type { ReclaimJob } from '../../storage/memory/reclaimer';
-import { ENCODING_LISTPACK, ENCODING_QUICKLIST, TYPE_LIST } from '../../storage/memory/records';
+import { ENCODING_LISTPACK, ENCODING_QUICKLIST, TYPE_LIST } from '../../storage/memory/record-kinds';
 
 export class List extends Collection {
   private readonly chain: Chain;

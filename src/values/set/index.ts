@@ -6,7 +6,7 @@ import { DEFAULT_LIMITS, Bytes } from '../../base';
 import { fixedWord } from '../../storage/journal';
 import { memberBytes, TABLE_ENTRY_BYTES } from '../../storage/memory-usage';
 import { blockBytes } from '../../storage/memory/arena';
-import { ENCODING_HASHTABLE, ENCODING_INTSET, ENCODING_LISTPACK, TYPE_SET } from '../../storage/memory/records';
+import { ENCODING_HASHTABLE, ENCODING_INTSET, ENCODING_LISTPACK, TYPE_SET } from '../../storage/memory/record-kinds';
 import { DUPLICATE_NAME, type ValueDecoder } from '../../storage/rdb/decode';
 import { RDB_SET, RDB_SET_INTSET, RDB_SET_LISTPACK, RDB_VERSION_PACKED_SETS } from '../../storage/rdb/format';
 import { asListpack } from '../../storage/rdb/layouts';

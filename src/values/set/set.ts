@@ -30,7 +30,7 @@ import { writeBulks } from '../../storage/structures/listpack-bulks';
 import { findInListpack } from '../../storage/structures/listpack-kernel';
 import { Members } from '../../storage/structures/members';
 import type { ReclaimJob } from '../../storage/memory/reclaimer';
-import { ENCODING_HASHTABLE, ENCODING_INTSET, ENCODING_LISTPACK, TYPE_SET } from '../../storage/memory/records';
+import { ENCODING_HASHTABLE, ENCODING_INTSET, ENCODING_LISTPACK, TYPE_SET } from '../../storage/memory/record-kinds';
 import type { Operands } from './operands';
 import { addPage, BATCH_MAX, findInTable, FOUND, keepFound, POSITIONS } from './set-batch';
 import { TABLE_ROOT_BYTES, TableRoots } from '../../storage/structures/table-roots';

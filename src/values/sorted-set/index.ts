@@ -7,7 +7,12 @@ import { Digest } from '../../storage/digest';
 import { fixedWord } from '../../storage/journal';
 import { memberBytes, TABLE_ENTRY_BYTES, TREE_ENTRY_BYTES } from '../../storage/memory-usage';
 import { blockBytes } from '../../storage/memory/arena';
-import { ENCODING_LISTPACK, ENCODING_SKIPLIST, ENCODING_ZIPLIST, TYPE_SORTED_SET } from '../../storage/memory/records';
+import {
+  ENCODING_LISTPACK,
+  ENCODING_SKIPLIST,
+  ENCODING_ZIPLIST,
+  TYPE_SORTED_SET,
+} from '../../storage/memory/record-kinds';
 import { areSortedByScore } from '../../storage/rdb/checks';
 import { DUPLICATE_NAME, type ValueDecoder } from '../../storage/rdb/decode';
 import {

@@ -25,7 +25,7 @@ import {
 import { isString, spellIntegerAt } from '../../storage/structures/listpack-elements';
 import { compareBytes } from '../../storage/structures/members';
 import type { ReclaimJob } from '../../storage/memory/reclaimer';
-import { ENCODING_LISTPACK, ENCODING_SKIPLIST, TYPE_SORTED_SET } from '../../storage/memory/records';
+import { ENCODING_LISTPACK, ENCODING_SKIPLIST, TYPE_SORTED_SET } from '../../storage/memory/record-kinds';
 import { preciseScoreText, readScore, spellScore } from './score-text';
 import { SORTED_ROOT_BYTES, SortedRoots } from './sorted-roots';
 import type { Tally } from './tally';

@@ -3,7 +3,7 @@ import { DEFAULT_LIMITS, ascii, Bytes, type Output } from '../../base';
 import type { Keyspace } from '../../storage/keyspace';
 import { TREE_ENTRY_BYTES, type ValueSizes } from '../../storage/memory-usage';
 import { blockBytes, type Address } from '../../storage/memory/arena';
-import { ENCODING_STREAM, TYPE_STREAM } from '../../storage/memory/records';
+import { ENCODING_STREAM, TYPE_STREAM } from '../../storage/memory/record-kinds';
 import type { ValueDecoder } from '../../storage/rdb/decode';
 import {
   RDB_STREAM_LISTPACKS,

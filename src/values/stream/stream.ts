@@ -26,7 +26,7 @@ import { LONG_QUEUE_NODES, type Recoder } from '../../storage/compression/parts'
 import { Collection } from '../../storage/collection';
 import type { Keyspace } from '../../storage/keyspace';
 import type { ReclaimJob } from '../../storage/memory/reclaimer';
-import { ENCODING_STREAM, TYPE_STREAM } from '../../storage/memory/records';
+import { ENCODING_STREAM, TYPE_STREAM } from '../../storage/memory/record-kinds';
 import { contentName } from './content-name';
 import { StreamGroups, UNKNOWN } from './stream-groups';
 import { StreamId } from './stream-id';

@@ -5,7 +5,7 @@ import type { Bytes } from '../../base';
 import { Collection } from '../../storage/collection';
 import { fixedWord } from '../../storage/journal';
 import type { ValueSizes } from '../../storage/memory-usage';
-import { ENCODING_EMBSTR, ENCODING_INT, ENCODING_RAW, TYPE_STRING } from '../../storage/memory/records';
+import { ENCODING_EMBSTR, ENCODING_INT, ENCODING_RAW, TYPE_STRING } from '../../storage/memory/record-kinds';
 import { RDB_STRING } from '../../storage/rdb/format';
 import { beginPart, writeNumber, writeSet, writeText } from '../../storage/snapshot/command-words';
 import { valueType } from '../../storage/value-type';

@@ -8,7 +8,7 @@ import { asBuffer, Bytes, type Output } from '../../../src/base';
 import { blockBytes, Collection, ENCODING_RAW, fixedWord, RDB_MODULE, type Address } from '../../../src/storage';
 import { SEGMENT_MASK, SEGMENT_SHIFT, type Arena } from '../../../src/storage/memory/arena';
 import type { ReclaimJob } from '../../../src/storage/memory/reclaimer';
-import { ENCODING_ROOT } from '../../../src/storage/memory/records';
+import { ENCODING_ROOT } from '../../../src/storage/memory/record-kinds';
 import type { ValueDecoder } from '../../../src/storage/rdb/decode';
 import type { RdbReader } from '../../../src/storage/rdb/reader';
 import type { RdbWriter } from '../../../src/storage/rdb/writer';

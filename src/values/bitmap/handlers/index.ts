@@ -16,8 +16,7 @@ import {
   type Handler,
 } from '../../../parts/call';
 import { SYNTAX_ERROR, type Handlers } from '../../../commands';
-import { NO_EXPIRY, TYPE_STRING } from '../../../storage';
-import { FRAME_BYTES } from '../../../storage/compression/frames';
+import { FRAME_BYTES, NO_EXPIRY, TYPE_STRING } from '../../../storage';
 import {
   BIT_BLOCK_BYTES,
   combineBitBlocks,

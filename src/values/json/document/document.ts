@@ -13,7 +13,7 @@ import type { Database } from '../../../storage/database';
 import type { Keyspace } from '../../../storage/keyspace';
 import type { Address } from '../../../storage/memory/arena';
 import type { ReclaimJob } from '../../../storage/memory/reclaimer';
-import { ENCODING_RAW, ENCODING_ROOT, TYPE_JSON } from '../../../storage/memory/records';
+import { ENCODING_RAW, ENCODING_ROOT, TYPE_JSON } from '../../../storage/memory/record-kinds';
 import { NO_TEXT } from '../../../storage/snapshot/format';
 import { JsonParser } from '../text/parser';
 import { BACKSLASH, COLON, COMMA, OPEN_ARRAY, QUOTE, valueEnd } from '../text/syntax';

@@ -246,8 +246,9 @@ test('a single server sets its data aside after a REPLICAOF in the wrong directi
 
 test('a start with a mistyped maxmemory sets a copy aside before it evicts', async () => {
   await run(LOG, 'SET k only', 'SETRANGE long 9000000 v');
-  await run({ ...LOG, maxmemory: '9mb', 'maxmemory-policy': 'allkeys-lru' });
+  const cache = { ...LOG, 'maxmemory-policy': 'allkeys-lru', 'value-compression': 'no' };
+  await run({ ...cache, maxmemory: '9mb' });
   expect(setAside()).toEqual([]);
-  await run({ ...LOG, maxmemory: '2mb', 'maxmemory-policy': 'allkeys-lru' }, 'SET other 1', 'DEL k');
+  await run({ ...cache, maxmemory: '2mb' }, 'SET other 1', 'DEL k');
   expect(await run({ dbfilename: setAside()[0], appenddirname: 'none' })).toBe('only');
 });

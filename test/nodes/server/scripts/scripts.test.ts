@@ -51,7 +51,7 @@ test.each([
 });
 
 test('keys are evicted before scripts', async () => {
-  const say = newClient({ maxmemory: '1mb', 'maxmemory-policy': 'allkeys-lru' });
+  const say = newClient({ maxmemory: '1mb', 'maxmemory-policy': 'allkeys-lru', 'value-compression': 'no' });
   for (let i = 0; i < 40; i++)
     expect(await say('EVAL', "return redis.call('SET', KEYS[1], ('x'):rep(1e5))", '1', `k${i}`)).toBe('OK');
   expect(await say('DBSIZE')).toBeLessThan(13);

@@ -134,7 +134,7 @@ test('a census is not misled by uneven elements, and may stop between collection
   const { client, node, trueTotalsOf } = await open();
   const members = Array.from({ length: 30_000 }, (_, i) => [i, String(i).padEnd(i < 2500 ? 2000 : 5)]);
   await client.command('ZADD', '{t}:z', ...members.flat());
-  await client.pipeline(Array.from({ length: 50 }, (_, i) => ['HSET', `{t}:${i}`, 'f', 'v'.repeat(100)]));
+  await client.pipeline(Array.from({ length: 50 }, (_, i) => ['SADD', `{t}:${i}`, 'v'.repeat(100)]));
   node.periodicWork.stop();
   const account = node.ensureQuotas().count('{t}:')!;
   const { census } = node.quotas!.ledger;
