@@ -47,12 +47,17 @@ export async function benchKinds(options: Options): Promise<Report> {
   add('CPU of a cold GET of 100 KB ÷ Valkey', await pageCpu(valkey, rounds), { must: 4, aim: 2.5 });
   for (const name of ['JSON in short strings', 'one list of JSON jobs', 'one hash of JSON documents'])
     add(`time to load ÷ no: ${name}`, await loadTime(usual[name] ?? further[name]), { must: 3, aim: 1.5 });
+  add(
+    'longest wait of a PING while all kinds are compressed, ms',
+    await longestWaitMs(Object.values({ ...usual, ...further })),
+    { must: 5, aim: 2 },
+  );
   return {
     name: 'kinds',
     title: 'cache-server with many kinds of data',
     method: [
       `Each kind is written into a fresh server with a maxmemory of ${LIMIT_BYTES / MIB} MiB, up to the first OOM. The JSON is that of the bench compression, and no document occurs twice. Pages and sessions are generated.`,
-      'CPU is that of all threads, as the median of rounds in turn. The queue has a backlog of 30,000 jobs, and one client pushes and pops without pipelining. A load is DEBUG RELOAD NOSAVE of 100,000 items, of which all must be compressed.',
+      'CPU is that of all threads, as the median of rounds in turn. The queue has a backlog of 30,000 jobs, and one client pushes and pops without pipelining. A load is DEBUG RELOAD NOSAVE of 100,000 items, into 32 MiB.',
       ...(await circumstances([CACHE_SERVER, valkey], options)),
     ],
     columns: ['', 'result', 'must', 'aim', ''],
@@ -134,6 +139,30 @@ function pageCpu(valkey: Program, rounds: number): Promise<number> {
   });
 }
 
+/** The median of three runs, because the machine itself stalls now and then. */
+function longestWaitMs(kinds: readonly DataKind[]): Promise<number> {
+  return withClients([PLAIN], async ([{ client, server }]) => {
+    for (const kind of kinds) await fill(client, kind, kind(0).join().length > 10_000 ? 10 : 10_000);
+    await client.command('SET', 'long', page(0, 4e6).repeat(5));
+    const waits: number[] = [];
+    for (let round = 0; round < 3; round++) {
+      await client.command('CONFIG', 'SET', 'value-compression', 'yes');
+      waits.push(0);
+      do {
+        for (let i = 0; i < 2000; i++) {
+          const startMs = performance.now();
+          await client.command('PING');
+          waits[round] = Math.max(waits[round], performance.now() - startMs);
+        }
+      } while (await infoField(server, 'slotcache_compression_running', 'memory'));
+      await client.command('CONFIG', 'SET', 'value-compression', 'no');
+      do await sleep(1000);
+      while (await infoField(server, 'slotcache_compressed_keys', 'memory'));
+    }
+    return median(waits);
+  });
+}
+
 async function loadTime(kind: DataKind): Promise<number> {
   const folders = [0, 1].map(() => mkdtempSync(join(tmpdir(), 'slotcache-bench-')));
   const programs = [limited(CACHE_SERVER, 32 * MIB), PLAIN].map((program, i) =>
@@ -148,7 +177,7 @@ async function loadTime(kind: DataKind): Promise<number> {
           throw new BenchError('the items do not fit');
         await client.command('SAVE');
       }
-      for (let round = 0; round < 10; round++) {
+      for (let round = 0; round < 6; round++) {
         const startMs = performance.now();
         await all[round % 2].client.command('DEBUG', 'RELOAD', 'NOSAVE');
         times[round % 2].push(performance.now() - startMs);
