@@ -65,7 +65,7 @@ describe('an arena that runs out of segments', () => {
     say(`SETRANGE key:${key} ${bytes} x`);
 
   function nodeWith(policy: string): TestNode {
-    const cache = new TestNode({ maxmemory: '24gb', 'maxmemory-policy': policy });
+    const cache = new TestNode({ maxmemory: '24gb', 'maxmemory-policy': policy, 'value-compression': 'no' });
     cache.node.keyspace.arena.segmentsMax = SEGMENTS;
     onTestFinished(() => cache.node.stop());
     return cache;

@@ -121,7 +121,7 @@ test('the backlog of a walk lets writers wait, and readers pass', async () => {
 
 test('of writes that will be refused anyway, only the first waits', async () => {
   const { client, fill, node } = await start();
-  await client.command('CONFIG', 'SET', 'maxmemory', '1mb');
+  await client.command('CONFIG', 'SET', 'maxmemory', '1mb', 'value-compression', 'no');
   await fill(20);
   let progress = 0;
   node.throttle.add({ part: 'snapshots', read: () => ({ bytes: 90, bytesMax: 100, progress: progress++ }) });
