@@ -8,7 +8,7 @@
 import { zstdCompress } from 'node:zlib';
 import { Bytes, KIB, MIB, readInt32, sum } from '../../base';
 import { writeInt32 } from '../int64';
-import { compressInto, decompressInto, frameBytesMax } from './zstd';
+import { compressInto, decompressInto, frameBytesMax, LONG_PARAMETERS } from './zstd';
 
 /** It stands where a value of the other codec has the number of its dictionary. */
 export const FRAMED = 0xffff;
@@ -46,7 +46,7 @@ export function compressFrame(plain: Bytes): Uint8Array {
 /** Works on a copy, in Node's pool of threads. The result is null if that has failed. */
 export function compressFrameAside(plain: Bytes, done: (frame: Uint8Array | null) => void): void {
   // With room for the whole result, Node needs only one visit to the thread. The copy frees that room.
-  const options = { chunkSize: frameBytesMax(plain.length), pledgedSrcSize: plain.length };
+  const options = { chunkSize: frameBytesMax(plain.length), pledgedSrcSize: plain.length, params: LONG_PARAMETERS };
   zstdCompress(plain.copy(), options, (error, frame) => done(error ? null : Buffer.from(frame)));
 }
 
