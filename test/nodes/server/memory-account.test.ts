@@ -18,7 +18,15 @@ const LIMIT = 200 * MIB;
 
 async function start(policy = 'noeviction', more = {}, limitBytes: number | null = LIMIT) {
   const [settings, port] = [serverSettings(), freePort()];
-  settings.assign({ port, bind: '127.0.0.1', save: '', 'maxmemory-policy': policy, ...more });
+  // These tests fill the memory with zeros.
+  settings.assign({
+    port,
+    bind: '127.0.0.1',
+    save: '',
+    'maxmemory-policy': policy,
+    'value-compression': 'no',
+    ...more,
+  });
   const seen = { peakBytes: 0 };
   const residentBytes = (): number => {
     const { replies, requests } = clientParts([...node.sessions.values()]);
@@ -121,7 +129,7 @@ test('the backlog of a walk lets writers wait, and readers pass', async () => {
 
 test('of writes that will be refused anyway, only the first waits', async () => {
   const { client, fill, node } = await start();
-  await client.command('CONFIG', 'SET', 'maxmemory', '1mb', 'value-compression', 'no');
+  await client.command('CONFIG', 'SET', 'maxmemory', '1mb');
   await fill(20);
   let progress = 0;
   node.throttle.add({ part: 'snapshots', read: () => ({ bytes: 90, bytesMax: 100, progress: progress++ }) });
