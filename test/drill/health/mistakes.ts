@@ -1,6 +1,7 @@
 /**
  * Usual mistakes and faults, each with the finding that must name it.
  */
+import { randomBytes } from 'node:crypto';
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { killAll, startAll } from '../../harness/cluster';
@@ -62,7 +63,7 @@ function filledTo(share: number, finding: RegExp): Mistake {
   return {
     finding,
     async make({ cluster, master, proxy }) {
-      await cluster.tell(proxy, 'SETRANGE', 'filling', 3e6, 'x');
+      await cluster.tell(proxy, 'SET', 'filling', randomBytes(3e6));
       const [, used] = /used_memory_dataset:(\d+)/.exec(String(await cluster.tell(master, 'INFO', 'memory')))!;
       await cluster.tell(master, 'CONFIG', 'SET', 'maxmemory', Math.floor(Number(used) / share));
       return () => cluster.tell(master, 'CONFIG', 'SET', 'maxmemory', 0);

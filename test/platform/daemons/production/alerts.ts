@@ -2,6 +2,7 @@
  * Health and alerts: a receiver in Slack's form hears of a paused failover, and the probe tells a full cache from one that
  * refuses writes.
  */
+import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
@@ -79,7 +80,7 @@ async function playProbe(stage: Stage): Promise<void> {
   onTestFinished(() => client.disconnect());
   expect(await client.dbsize()).toBe(0);
 
-  const value = 'x'.repeat(200_000);
+  const value = randomBytes(200_000);
   for (let i = 0; i < 100; i++) await client.set(`page:${i}`, value, 'EX', 3600);
   await until('a full cache', async () => (await health()).now.usedBytes! > 15e6);
   expect((await health()).lost.filter(({ title }) => /^Memory|Evictions|small/.test(title))).toEqual([]);
