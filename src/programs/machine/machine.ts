@@ -416,6 +416,8 @@ export class Machine {
     }
     this.store({ isListed: true });
     if (plannedBytes === dataBytes) return;
+    // An upgrade changes no size that the operator has set.
+    if (plannedBytes === this.site.formerDataBytes && plannedBytes < dataBytes) return;
     const haveAllShrunk = machines.every(
       (row) => row.state !== 'active' || SAME_SIZE * (row['data-bytes'] ?? Infinity) < (row['planned-bytes'] ?? 0),
     );

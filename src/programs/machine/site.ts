@@ -58,6 +58,8 @@ export interface Site extends Entrance {
   readonly dataBytes: number;
   /** What the budget keeps free in a container. Data nodes that have higher limits from an earlier plan may use it. */
   readonly spareBytes: number;
+  /** What 0.6.0 and earlier releases have stored as the plan for the given `--memory-limit`; missing without that flag. */
+  readonly formerDataBytes?: number;
   /** The key of the secret file, and the record, at the start. */
   readonly key: string;
   readonly record: MachineRecord | null;
@@ -221,7 +223,7 @@ function divideMemory(
   options: MachineOptions,
   sharers: number,
   isNew: boolean,
-): Pick<Site, 'proxyBytes' | 'dataBytes' | 'spareBytes'> {
+): Pick<Site, 'proxyBytes' | 'dataBytes' | 'spareBytes' | 'formerDataBytes'> {
   const containerBytes = memoryLimitBytes();
   const ofMachine = containerBytes === null ? daemonBytesOfMachine(totalmem()) : daemonBytesOfContainer(containerBytes);
   const daemonBytes = MIB * Math.floor((options['memory-limit'] || ofMachine / sharers) / MIB);
@@ -236,7 +238,13 @@ function divideMemory(
   }
   const spareBytes =
     options['memory-limit'] === 0 && containerBytes !== null ? (containerBytes - ofMachine) / sharers : 0;
-  return { proxyBytes, dataBytes, spareBytes };
+  const givenBytes = options['memory-limit'];
+  return { proxyBytes, dataBytes, spareBytes, ...(givenBytes > 0 && { formerDataBytes: formerPlanOf(givenBytes) }) };
+}
+
+function formerPlanOf(limitBytes: number): number {
+  const proxyMib = Math.floor(Math.min(2048, Math.max(192, limitBytes / MIB / 8)));
+  return MIB * Math.floor(limitBytes / MIB - 192 - proxyMib);
 }
 
 /** A machine that an older version has set up may use these ports for something else, and must still start. */
