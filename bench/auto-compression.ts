@@ -11,7 +11,7 @@ import { readValues } from './compression';
 import { infoField, MIB } from './gauge';
 import { newestPeers } from './peers';
 import { BenchError, type Program, type ServerProcess } from './processes';
-import { CACHE_SERVER, withServers, withSettings } from './programs';
+import { CACHE_SERVER, withAll, withSettings } from './programs';
 import { circumstances, figure, judge, median, type Options, type Report, type Target } from './table';
 
 type Row = readonly [name: string, result: number, target: Target];
@@ -58,12 +58,9 @@ export async function benchAutoCompression(options: Options): Promise<Report> {
 
 function withLimited<T>(programs: readonly Program[], work: (servers: ServerProcess[]) => Promise<T>): Promise<T> {
   const flags = ['--maxmemory', String(LIMIT_BYTES), '--databases', String(DATABASES)];
-  return withServers(
+  return withAll(
     programs.map((program) => withSettings(program, ...flags)),
-    (servers) => {
-      if (servers.includes(null)) throw new BenchError('a server has not started');
-      return work(servers as ServerProcess[]);
-    },
+    work,
   );
 }
 

@@ -18,7 +18,7 @@ import { infoField, MIB, SETTLE_MS } from './gauge';
 import { readTraces, replay } from './misses';
 import { newestPeers } from './peers';
 import { BenchError, type Program, type ServerProcess } from './processes';
-import { CACHE_SERVER, withServers, withSettings } from './programs';
+import { CACHE_SERVER, withAll, withSettings } from './programs';
 import { CLIENTS } from './redis-benchmark';
 import { circumstances, figure, geometricMean, judge, type Options, type Report, type Target } from './table';
 import { takeTurns } from './turns';
@@ -142,13 +142,6 @@ function fieldsOf(value: unknown, path = ''): Buffer[] {
   if (typeof value !== 'object' || value === null)
     return [path, String(value)].map((text) => Buffer.from(text).subarray(-64));
   return Object.entries(value).flatMap(([name, each]) => fieldsOf(each, `${path}.${name}`));
-}
-
-function withAll<T>(programs: readonly Program[], work: (servers: ServerProcess[]) => Promise<T>): Promise<T> {
-  return withServers(programs, (servers) => {
-    if (servers.includes(null)) throw new BenchError('a server has not started');
-    return work(servers as ServerProcess[]);
-  });
 }
 
 async function open({ port }: ServerProcess, database = 0): Promise<Client> {

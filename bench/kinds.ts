@@ -10,8 +10,8 @@ import { dataKinds, page, type DataKind } from './data-kinds';
 import { infoField, MIB } from './gauge';
 import { newestPeers } from './peers';
 import { BenchError, type Program, type ServerProcess } from './processes';
-import { CACHE_SERVER, withServers, withSettings } from './programs';
-import { circumstances, figure, judge, median, type Options, type Report, type Target } from './table';
+import { CACHE_SERVER, withAll, withSettings } from './programs';
+import { circumstances, figure, geometricMean, judge, median, type Options, type Report, type Target } from './table';
 
 const LIMIT_BYTES = 8 * MIB;
 const BATCH_BYTES = 32 * 1024;
@@ -36,7 +36,7 @@ export async function benchKinds(options: Options): Promise<Report> {
     if (name in usual) ratios.push(ratio);
     add(`memory ÷ Valkey: ${name}`, ratio);
   }
-  const mean = ratios.reduce((product, each) => product * each) ** (1 / ratios.length);
+  const mean = geometricMean(ratios)!;
   add('the geometric mean of the first nine', mean, { must: 0.42, aim: 0.32 });
   add('the worst of those', Math.max(...ratios), { must: 0.7, aim: 0.5 });
   const rounds = options.quick ? 5 : 15;
@@ -68,10 +68,9 @@ export async function benchKinds(options: Options): Promise<Report> {
 type Connected = { readonly server: ServerProcess; readonly client: Client };
 
 function withClients<T>(programs: readonly Program[], work: (all: Connected[]) => Promise<T>): Promise<T> {
-  return withServers(programs, async (servers) => {
+  return withAll(programs, async (servers) => {
     const all: Connected[] = [];
     for (const server of servers) {
-      if (server === null) throw new BenchError('a server has not started');
       all.push({ server, client: await Client.connect({ host: '127.0.0.1', port: server.port }, realTimers) });
     }
     try {

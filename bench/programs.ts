@@ -188,3 +188,11 @@ export async function startIfPossible(program: Program): Promise<ServerProcess |
     return null;
   }
 }
+
+/** The same for a bench that needs each of the programs. */
+export function withAll<T>(programs: readonly Program[], work: (servers: ServerProcess[]) => Promise<T>): Promise<T> {
+  return withServers(programs, (servers) => {
+    if (servers.includes(null)) throw new BenchError('a server has not started');
+    return work(servers as ServerProcess[]);
+  });
+}

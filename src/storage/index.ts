@@ -22,7 +22,7 @@ export { readAofTail } from './aof/tail';
 export { AofWriter } from './aof/writer';
 export { Collection } from './collection';
 export { FRAME_BYTES } from './compression/frames';
-export { AMPLE_SHARE, isCompressing } from './compression/policy';
+export { AMPLE_SHARE } from './compression/policy';
 export { COMPRESSED_FIELD } from './compression/compression';
 export { Database } from './database';
 export { Digests } from './digest';

@@ -355,8 +355,8 @@ export class Compression implements HotValueOwner, Sweeper {
     while (queue.length > 0 && (queue.bytes >= leftBytes || this.usedBytes - long.bytes > this.limitBytes))
       this.takeQueued();
     // One long value may wait, whatever its length. A writer of many must do the work, or they would fill the memory.
-    const isCrowded = (): boolean => long.count > 1 && long.bytes > leftBytes && this.usedBytes > this.limitBytes;
-    while (isCrowded() && long.step(true, this.convertLong));
+    while (long.count > 1 && long.bytes > leftBytes && this.usedBytes > this.limitBytes)
+      if (!long.step(true, this.convertLong)) break;
     this.workMs += this.values.clockMs() - startMs;
   }
 

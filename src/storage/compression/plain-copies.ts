@@ -69,11 +69,6 @@ export class PlainCopies {
     if (block === this.longBlock) this.dropLong();
   }
 
-  forgetAll(): void {
-    this.blocks.fill(0);
-    this.dropLong();
-  }
-
   /** May be called only while nobody holds a view of a copy. */
   rewind(): void {
     if (this.used > BUFFER_BYTES / 2) this.empty();

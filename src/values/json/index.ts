@@ -1,11 +1,11 @@
 /** The value type of JSON documents, which Redis has as the module RedisJSON. */
 import { Bytes } from '../../base';
-import { ENCODING_RAW } from '../../storage/memory/record-kinds';
+import { ENCODING_RAW, TYPE_JSON } from '../../storage/memory/record-kinds';
 import { ROOT_BYTES } from '../../storage/memory/records';
 import { RDB_MODULE } from '../../storage/rdb/format';
 import { beginModuleString } from '../../storage/rdb/modules';
 import { valueType } from '../../storage/value-type';
-import { JsonDocument, TYPE_JSON } from './document/document';
+import { JsonDocument } from './document/document';
 import { FrozenDocument, SET, writeCommand } from './document/frozen';
 import { SHAPE } from './document/nodes';
 import { ROOT } from './document/reader';

@@ -11,7 +11,7 @@ import { MIB, realClock } from '../../../base';
 import { fixed, type Fields } from '../../../parts/metrics';
 import type { Sample } from '../../../parts/prometheus';
 import { routesOutside } from '../../../slots';
-import { AMPLE_SHARE, COMPRESSED_FIELD, isCompressing } from '../../../storage';
+import { AMPLE_SHARE, COMPRESSED_FIELD } from '../../../storage';
 import type { DataNode } from '../data-node';
 import { writeNote } from '../moves/notes';
 import { dataLimitBytes } from '../settings/memory-limit';
@@ -126,7 +126,7 @@ export function* compressionSamples({ keyspace }: DataNode): Iterable<Sample> {
 
 /** Other fields tell of a pause and of a cap. A node that compresses only what it has inherited is said to keep that. */
 function shownState({ keyspace: { compression }, settings }: DataNode): string {
-  if (!isCompressing(compression.regime.state)) return compression.regime.state;
+  if (!compression.regime.isOn) return compression.regime.state;
   return settings.values['value-compression'] === false && !compression.regime.fitsPlain ? 'kept' : 'on';
 }
 
@@ -144,7 +144,7 @@ export function compressionFields(node: DataNode): Fields {
   if (!compression.isActive && compression.workMs === 0) return offer;
   return {
     ...offer,
-    slotcache_compression_paused: Number(compression.regime.state === 'paused'),
+    slotcache_compression_paused: Number(compression.regime.isPaused),
     slotcache_compression: shownState(node),
     slotcache_compression_running: Number(compression.isBusy),
     slotcache_compressed_keys: count - partCount,

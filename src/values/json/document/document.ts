@@ -23,8 +23,6 @@ import { SHAPE, type Nodes } from './nodes';
 import { JsonReader, NONE, ROOT, type Ref } from './reader';
 import { Tree } from './tree';
 
-export { TYPE_JSON };
-
 /** Eviction and snapshots judge a value by its number of elements. So much text counts as one. */
 const ELEMENT_BYTES = 40;
 const FEW_PIECES = 128;
