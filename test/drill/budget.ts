@@ -112,12 +112,14 @@ class BudgetDrill {
   private async disturb(): Promise<void> {
     const [first, , last] = this.machines;
     const client = await first.connect();
+    const deleted = upTo(BATCH).map((i) => `deleted:${i}`);
     await client.command('SET', 'page', NOISE.subarray(0, PAGE_BYTES));
+    await client.pipeline(deleted.map((key) => ['SET', key, NOISE.subarray(0, KIB)]));
     // A restore goes back to the start of a second.
     await sleep(2 * SECOND_MS);
     const time = new Date().toISOString().replace(/\.\d+/, '');
     await sleep(SECOND_MS);
-    await client.command('DEL', ...upTo(BATCH).map((i) => `key:${this.written - 1 - i}`));
+    await client.command('DEL', ...deleted);
     const background = Promise.all([
       this.repeat('batches', 2 * SECOND_MS, () => this.write(client)),
       // On few cores, a proxy that begins to serve so many readers is too late for the end of a move, so they come in waves.
@@ -125,7 +127,8 @@ class BudgetDrill {
     ]);
     const emptied = await this.emptyReplica(last);
     // An undo gives up if a master answers late, as it may on a computer with few cores.
-    const undo = () => first.slotcache('backups', 'restore', '--at', time, '--only-missing', '--yes');
+    // Without a pattern, it would also bring back all that the move has evicted.
+    const undo = () => first.slotcache('backups', 'restore', '--at', time, '--match', 'deleted:*', '--yes');
     await Promise.all([
       this.timed('saveSeconds', () => Promise.all(this.machines.filter((each) => each !== emptied).map(save))),
       this.timed('undoSeconds', () => insist('the undo has ended', undo, LIMIT_MS)),
