@@ -9,7 +9,7 @@ export const closeConnections = action({
   verb: 'clients',
   flags: ['--close'],
   title: 'Close connections',
-  text: 'Most clients connect again at once. To keep one out, stop its program or restrict its user.',
+  text: 'Most clients connect again at once. To keep one out, restrict its user with deny-name or deny-host.',
   fields: [
     { ...CLUSTER, place: 'cluster' },
     option('user', 'User', { isRequired: true }),
@@ -30,7 +30,7 @@ export const addRules = control({
     argument('name', 'User'),
     argument('rules', 'Rules', {
       kind: 'words',
-      hint: '-keys refuses that command, and -@write all writes; + allows them again. off refuses new logins, until on.',
+      hint: '-keys refuses that command, and -@write all writes; + allows them again. off refuses new logins, until on. Limits are such as memory=2gb, connections=100 and rate=5000. deny-name=NAME keeps one client out.',
     }),
     FORCE,
   ],

@@ -11,6 +11,7 @@ import { CacheError, escapeGlob, HOUR_MS, ignore } from '../base';
 import { LEASE_SUFFIX } from '../parts/loading';
 import type { CommandArgument, Reply } from '../resp';
 import { Copies } from './copies';
+import { Declaration } from './declaration';
 import { Doubts } from './doubts';
 import { Events } from './events';
 import { Link } from './link';
@@ -35,6 +36,8 @@ export class Entries {
   readonly copies: Copies;
   readonly tags: Tags;
   readonly events: Events;
+  /** Null for a local server, which has only this cache. */
+  readonly declaration: Declaration | null;
   isClosed = false;
   private readonly loads: Loads;
   private readonly stamping = new Map<string, Stamping>();
@@ -51,8 +54,11 @@ export class Entries {
     this.events = new Events(name);
     this.link = new Link(options, {
       invalidated: (names) => (names ?? [null]).forEach((each) => this.copies.invalidated(each && String(each))),
+      lost: () => this.declaration?.forget(),
       failed: this.report,
     });
+    this.declaration =
+      this.link.local !== null ? null : new Declaration(this.head, options, (...words) => this.link.send(...words));
     this.copies = new Copies(this);
     this.tags = new Tags(this);
     this.loads = new Loads(this);
@@ -189,9 +195,10 @@ export class Entries {
 
   /** A server would evict all other keys for a value that is too large, and then that one too. */
   send(...words: CommandArgument[]): Promise<Reply> {
-    const bytesMax = (this.link.local?.maxBytes ?? Infinity) / 2;
+    const bytesMax = (this.link.local?.maxBytes ?? this.options.maxmemory ?? Infinity) / 2;
     if (words.some((word) => typeof word === 'object' && word.length > bytesMax))
       return Promise.reject(new CacheError('BAD_VALUE', 'a value may take at most half of maxmemory'));
+    if (this.link.isConnected) void this.declaration?.renew();
     return this.link.send(...words);
   }
 

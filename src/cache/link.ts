@@ -15,6 +15,7 @@ import { isOutage, keepingAlive, quietNetwork, Remote } from './remote';
 export interface LinkEvents {
   /** Null stands for all keys. */
   invalidated(keys: readonly Buffer[] | null): void;
+  lost(): void;
   failed(error: Error): void;
 }
 
@@ -204,6 +205,7 @@ export class Link {
       cause,
     });
     this.events.invalidated(null);
+    this.events.lost();
     this.reconnect();
   }
 

@@ -60,7 +60,7 @@ export class OpenCache<Value> extends Part<Value> implements SharedCache<Value> 
 
   /** Reads would hide a missing right for ever, so it is tried here. */
   async open(): Promise<void> {
-    const { copies, head, link, options } = this.entries;
+    const { copies, declaration, head, link, options } = this.entries;
     await link.open();
     if (link.local !== null || !link.isConnected) return;
     const probe = (i: number) => link.send('EVAL', "redis.call('UNLINK', KEYS[1])", 1, `${head}${i}}:probe`);
@@ -71,6 +71,7 @@ export class OpenCache<Value> extends Part<Value> implements SharedCache<Value> 
       const needs = `a master or a proxy that has all keys, and the right to run scripts on ${head}*`;
       throw new CacheError('BAD_SETTING', `url must name ${needs}: ${cause.message}`, { cause });
     });
+    await declaration!.renew();
     if (options.nearBytes > 0) await copies.leave();
   }
 

@@ -24,11 +24,11 @@ export interface PartOptions {
 export interface SharedCacheOptions extends PartOptions {
   /** Processes that open the same project and name share one cache. It has up to 64 letters, digits, '.', '_' and '-'. */
   readonly name: string;
-  /** The size of a local cache, in bytes or such as `'64mb'`. It starts with 256 MiB, and follows each open that names a size. */
+  /** The size of the cache, in bytes or such as `'64mb'`. It follows each open that names one. Without any, a local cache has 256 MiB, and one at a slotcache has what other keys leave free. */
   readonly maxmemory?: number | string | undefined;
   /** Whether a local cache compresses its values always or never. It follows each open that says so. By default it does when it is nearly full. */
   readonly compression?: boolean | undefined;
-  /** A cluster or a Redis in place of the local server, whose own settings then count. The default comes from SLOTCACHE_URL, or from the variables of `slotcache url --sentinel`. With `false`, those are ignored. */
+  /** A cluster or a Redis in place of the local server. The default comes from SLOTCACHE_URL, or from the variables of `slotcache url --sentinel`. With `false`, those are ignored. */
   readonly url?: string | false | undefined;
   /** Options such as `ca`, with the contents of the files, for the TLS of that connection. Its certificate is always checked. */
   readonly tls?: (SecureContextOptions & { readonly servername?: string }) | undefined;

@@ -18,7 +18,14 @@ const ASK_AGAIN_MS = 100;
 
 /** Takes SLOTCACHE_URL, or else the variables that `slotcache url --sentinel` prints. @throws CacheError BAD_SETTING */
 export function urlOfEnvironment(): string | undefined {
-  const { CACHE_MASTER_NAME, CACHE_PASSWORD = '', CACHE_SENTINELS, CACHE_TLS, SLOTCACHE_URL } = process.env;
+  const {
+    CACHE_MASTER_NAME,
+    CACHE_PASSWORD = '',
+    CACHE_SENTINELS,
+    CACHE_TLS,
+    CACHE_USER = '',
+    SLOTCACHE_URL,
+  } = process.env;
   if (SLOTCACHE_URL) return SLOTCACHE_URL;
   if (!CACHE_SENTINELS && !CACHE_MASTER_NAME) return undefined;
   demand(
@@ -28,7 +35,7 @@ export function urlOfEnvironment(): string | undefined {
   demand(!CACHE_TLS || ['yes', 'no'].includes(CACHE_TLS), 'CACHE_TLS must be yes or no');
   const scheme = CACHE_TLS === 'yes' ? 'rediss' : 'redis';
   // The database at the end keeps a name of digits from being taken for one.
-  return `${scheme}+sentinel://:${encodeURIComponent(CACHE_PASSWORD)}@${CACHE_SENTINELS}/${encodeURIComponent(CACHE_MASTER_NAME!)}/0`;
+  return `${scheme}+sentinel://${encodeURIComponent(CACHE_USER)}:${encodeURIComponent(CACHE_PASSWORD)}@${CACHE_SENTINELS}/${encodeURIComponent(CACHE_MASTER_NAME!)}/0`;
 }
 
 export class Remote {

@@ -60,8 +60,8 @@ export interface CallAccess {
   readonly hasDefaultPassword: boolean;
   readonly isDelegated: boolean;
   hasUser(name: string): boolean;
-  /** Makes it the user of the session if the password is right. */
-  authenticate(session: CallSession, credentials: Credentials, command: string): boolean;
+  /** Makes it the user of the session if the password is right. A text is the error reply for a limit of that user. */
+  authenticate(session: CallSession, credentials: Credentials, command: string): boolean | string;
   passwordFieldOf(session: CallSession): string;
 }
 

@@ -72,6 +72,11 @@ export function parseClientFilters(call: CommandCall, skipsCaller: boolean): Cli
   return (session) => all.every((test) => test(session));
 }
 
+/** In a cluster, CLIENT KILL takes an id to all nodes. So the ids of each begin at a random place, which its run id gives. */
+export function firstClientIdOf(runId: string): number {
+  return Number.parseInt(runId.slice(0, 9), 16);
+}
+
 /** The address of a client without its port. */
 export function hostIn(address: string): string {
   return address.replace(/^\[|\]?:\d+$/g, '');

@@ -100,14 +100,14 @@ function argumentsOf(call: CommandCall): string[] {
 
 /** Authenticates the client; returns false after the error reply if the credentials are wrong. */
 function authenticate({ session, reply, node, spec }: CommandCall, credentials: Credentials): boolean {
-  if (
+  const verdict =
     node.access?.authenticate(session, credentials, spec.name) ??
-    areValidCredentials(credentials, node.settings.values.requirepass)
-  ) {
+    areValidCredentials(credentials, node.settings.values.requirepass);
+  if (verdict === true) {
     session.setAuthenticated(true);
     return true;
   }
-  node.statistics.deniedAuthentications++;
-  reply.error(node.loginError ?? WRONG_PASS);
+  if (verdict === false) node.statistics.deniedAuthentications++;
+  reply.error(verdict || (node.loginError ?? WRONG_PASS));
   return false;
 }

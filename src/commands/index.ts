@@ -11,7 +11,7 @@ export {
 export { CommandCall, type CallAccess, type CallNode, type CallSession } from './call';
 export { commonClusterHandlers } from './families/cluster';
 export { commands } from './catalogue';
-export { hostIn } from './client-filter';
+export { firstClientIdOf, hostIn } from './client-filter';
 export { clientLine } from './client-line';
 export { closeClient, commonClientHandlers } from './common-client';
 export { commonConnectionHandlers, commonServerHandlers } from './common-connection';

@@ -64,7 +64,12 @@ export async function readEntrances(control: Pick<ConfigClient, 'read' | 'view'>
 
 export async function listClients({ ask, entrances }: ClientsContext, filter: ClientFilter = {}): Promise<ClientList> {
   return atEach(await entrances(), async (entrance) => {
-    const list = await ask(entrance, entrance.way === 'proxy' ? ['CLIENT', 'LIST'] : ['SLOTCACHE', 'CLIENTS']);
+    // A proxy of 0.6.0 lacks the first command, but its CLIENT LIST has only its own clients.
+    const ofProxy = () =>
+      ask(entrance, ['PROXY', 'OWN-CLIENTS']).catch((error: Error) =>
+        /unknown subcommand/i.test(error.message) ? ask(entrance, ['CLIENT', 'LIST']) : Promise.reject(error),
+      );
+    const list = await (entrance.way === 'proxy' ? ofProxy() : ask(entrance, ['SLOTCACHE', 'CLIENTS']));
     return clientsIn(String(list), entrance).filter((client) => matches(client, filter));
   });
 }
@@ -120,7 +125,7 @@ function clientsIn(list: string, entrance: Entrance): ConnectedClient[] {
   return list.split('\n').flatMap((line) => {
     const fields = new Map(Array.from(line.matchAll(/([^ =]+)=([^ ]*)/g), ([, name, value]) => [name, value]));
     const text = (name: string): string => decodeUtf8(fields.get(name) ?? '');
-    const isAsking = text('cmd') === 'client|list' && text('idle') === '0';
+    const isAsking = ['client|list', 'proxy|own-clients'].includes(text('cmd')) && text('idle') === '0';
     const isOtherProxy = text('cmd') === 'proxy|card';
     if (!fields.has('id') || isAsking || isOtherProxy) return [];
     return {

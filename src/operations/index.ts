@@ -93,3 +93,4 @@ export { OF_DAEMONS, readLoad, type ClusterLoad } from './load';
 export { logIn, type ConnectOptions, type NodeLogin } from './login';
 export { notFound, Problem, STATUSES } from './problem';
 export { refuseOtherWriters } from './import/other-writers';
+export { KeySweep } from './key-sweep';

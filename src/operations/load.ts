@@ -9,7 +9,7 @@
 import { groupBy, jsonOrNull, sum } from '../base';
 import { hostIn } from '../commands';
 import type { LoadReplyRow } from '../nodes/config';
-import { HOT_SAMPLES_MIN, LOAD_REPORT, mergeRows, type LoadReport, type LoadRow } from '../parts/sessions';
+import { HOT_SAMPLES_MIN, LOAD_REPORT, mergeRows, mergeUsage, type LoadReport, type LoadRow } from '../parts/sessions';
 import type { ConfigClient } from './control/client';
 
 /** A longer prefix is listed from this share of the shorter one on, and replaces that from the second share on. */
@@ -46,6 +46,9 @@ export async function readLoad(control: Pick<ConfigClient, 'read'>): Promise<Clu
     commands: merged('commands'),
     prefixes: tellingPrefixes(merged('prefixes')),
     keys: merged('keys').filter(({ samples }) => samples >= HOT_SAMPLES_MIN),
+    usage: mergeUsage(reports.flatMap(({ usage }) => usage)).sort(
+      (a, b) => b.bytes - a.bytes || b.connections - a.connections,
+    ),
     slow: slowRowsOf(nodes, senders),
     missing: nodes.filter(({ load, report }) => load === null && report !== null).map(({ node }) => node),
   };

@@ -339,9 +339,13 @@ export class Database {
    * an existing value and removes the old key. Copies only values that are stored in their record.
    */
   putMoved(key: Bytes, source: Database, sourceKey: Bytes, record: Address): void {
-    if (source.index === INTERNAL_DATABASE) this.keyspace.ledger?.requireRoom(this.growthBy(key, source, record));
-    this.putShallowCopy(key, record);
+    const { ledger } = this.keyspace;
+    if (source.index === INTERNAL_DATABASE) ledger?.requireRoom(this.growthBy(key, source, record));
+    const movedBytes = ledger?.movedBytesOf(source, record, key) ?? 0;
+    const made = this.putShallowCopy(key, record);
+    ledger?.moved(this, made, movedBytes);
     const old = source.peek(sourceKey);
+    ledger?.moved(source, old, -movedBytes);
     // Observers must be notified while the old key still has its value.
     source.changing(old, 0, 0);
     if (this.records.root(old) !== 0) {

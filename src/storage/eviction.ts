@@ -8,10 +8,11 @@
  * change. Under an LFU policy it has Redis' format: 16 bits for the minute of the last counter update, and a counter of
  * 8 bits that grows logarithmically and decays with time (Redis documentation, "The new LFU mode").
  */
-import { type EvictionPolicy, MINUTE_MS, type Random } from '../base';
+import { type EvictionPolicy, MINUTE_MS, type Random, sum } from '../base';
 import type { Account } from './accounts/account';
-import { OwnVictims } from './accounts/own-victims';
+import { OwnVictims, type KeyTest } from './accounts/own-victims';
 import type { Keyspace } from './keyspace';
+import { memoryUsage } from './memory-usage';
 import type { Address } from './memory/arena';
 import { KeySampler, type Score } from './tables/key-sampler';
 import { Candidate } from './victims/candidate';
@@ -56,6 +57,7 @@ const LFU_COUNTER_MAX = 255;
 const ACCESS_CLOCK_LIMIT = 2 ** 24;
 /** Keys with an expiry are listed when they are less than this share of their databases, and until they are twice that. */
 const RARE_SHARE = 1 / 8;
+const SIZE_SAMPLES = { keys: 32, elements: 5 };
 const AFTER_ONE_STEP = (): boolean => true;
 
 export class Eviction {
@@ -79,11 +81,14 @@ export class Eviction {
   lfuDecayMinutes = 1;
   /** The number of evicted keys since the start. */
   evictedKeys = 0;
+  /** @internal It chooses in place of the policy if keys have owners. It returns false if no key may go. */
+  arbiter: { evictOne(limitBytes: number): boolean } | null = null;
 
   private readonly random: Random;
   private sampler: KeySampler;
   private victim: Candidate;
-  private ownVictims: OwnVictims | null = null;
+  /** These find the keys of one account: by the policy, and among all its keys. */
+  private ownVictims: Record<'byPolicy' | 'any', OwnVictims> | null = null;
 
   constructor(private readonly keyspace: Keyspace) {
     this.random = keyspace.random;
@@ -144,7 +149,7 @@ export class Eviction {
       } else if (compression.relieve() || (compression.regime.isReceiving && compression.reserve.borrow(limitBytes))) {
         // The same holds for memory that compression wins.
         if (isForWrite && compression.holdsWrites) continue;
-      } else if (this.policy.keys !== 'none' && this.evictOne()) {
+      } else if (this.arbiter === null ? this.evictByPolicy(null) : this.arbiter.evictOne(limitBytes)) {
         // One key is gone.
       } else if (!compression.insist()) {
         this.s3fifo?.fit();
@@ -155,17 +160,40 @@ export class Eviction {
     return true;
   }
 
-  /** @internal Evicts a key of this account, if the policy allows one. See `OwnVictims.find`. */
-  evictFrom(account: Account, isUrgent: boolean): boolean {
-    const { keyspace, policy, victim } = this;
-    if (policy.keys === 'none') return false;
-    this.ownVictims ??= new OwnVictims(keyspace, victim, policy.score);
-    if (!this.ownVictims.find(account, policy.score === firstDrawn ? 1 : this.samples, isUrgent)) return false;
-    if (victim.database.evict(victim.record)) {
-      this.evictedKeys++;
-      account.evictedKeys++;
-    }
+  /** @internal Which keys the policy may evict. */
+  get evictableKeys(): Policy['keys'] {
+    return this.policy.keys;
+  }
+
+  /**
+   * @internal Evicts a key of this account. See `OwnVictims.find`.
+   * @param takesAny whether any key may go, also one that the policy would keep
+   */
+  evictFrom(account: Account, takesAny: boolean, isUrgent: boolean, mayGo: KeyTest): boolean {
+    const { keyspace, policy } = this;
+    if (policy.keys === 'none' && !takesAny) return false;
+    this.ownVictims ??= {
+      byPolicy: new OwnVictims(keyspace, this.victim, policy.score),
+      any: new OwnVictims(keyspace, new Candidate(keyspace, false), this.countsUses ? leastUsed : longestIdle),
+    };
+    const own = takesAny ? this.ownVictims.any : this.ownVictims.byPolicy;
+    const samples = !takesAny && policy.score === firstDrawn ? 1 : this.samples;
+    if (!own.find(account, samples, isUrgent, mayGo)) return false;
+    this.countEviction(own.victim);
+    if (own.victim.database.evict(own.victim.record)) this.evictedKeys++;
     return true;
+  }
+
+  /** @internal Estimates the memory of the keys that have an expiry and pass the test, from a few of them. */
+  expiringBytes(counts: KeyTest): number {
+    const { keyspace } = this;
+    const key = new Candidate(keyspace, true);
+    const sampler = new KeySampler(keyspace, key, firstDrawn);
+    let bytes = 0;
+    if (!this.listExpiringKeys()) return 0;
+    for (let i = 0; i < SIZE_SAMPLES.keys && sampler.findVictim(1); i++)
+      if (counts(key.record)) bytes += memoryUsage({ keyspace }, key.database, key.record, SIZE_SAMPLES.elements);
+    return (bytes / SIZE_SAMPLES.keys) * sum(keyspace.usedDatabases(), ({ expiring }) => expiring);
   }
 
   /** @internal Adapts the memory of the policy to the number of keys. */
@@ -244,20 +272,37 @@ export class Eviction {
     return expiring && expiring / all;
   }
 
-  /** Returns false if no key may be removed. A victim that has expired counts as expired, not as evicted. */
-  private evictOne(): boolean {
+  /** Goes on with the list of the keys with an expiry, if those are rare. Returns false if there are none. */
+  private listExpiringKeys(): boolean {
+    const share = this.expiringShare();
+    if (share === 0) return false;
+    if (share < RARE_SHARE) this.expiringKeys ??= new ExpiringKeys(this.keyspace);
+    this.expiringKeys?.extend();
+    return true;
+  }
+
+  private countEviction(victim: Candidate): void {
+    const { ledger } = this.keyspace;
+    if (ledger === null || victim.hasExpired(victim.record)) return;
+    for (let i = ledger.findAccounts(victim.record) - 1; i >= 0; i--) ledger.accounts.found[i].evictedKeys++;
+  }
+
+  /**
+   * @internal Returns false if no key may be removed, or if the one that the policy has chosen fails the test.
+   * A victim that has expired counts as expired, not as evicted.
+   */
+  evictByPolicy(mayGo: KeyTest | null): boolean {
     const { s3fifo, victim } = this;
     const { arena } = this.keyspace;
-    if (victim.isVolatile) {
-      const share = this.expiringShare();
-      if (share === 0) return false;
-      if (share < RARE_SHARE) this.expiringKeys ??= new ExpiringKeys(this.keyspace);
-      this.expiringKeys?.extend();
-    }
+    if (this.policy.keys === 'none' || (victim.isVolatile && !this.listExpiringKeys())) return false;
     const samples = this.policy.score === firstDrawn ? 1 : this.samples;
     if (s3fifo?.findVictim() !== true && !this.sampler.findVictim(samples)) return false;
     const { database, record } = victim;
     const bytesBefore = arena.usedBytes;
+    if (mayGo !== null) {
+      if (!victim.hasExpired(record) && !mayGo(record)) return false;
+      this.countEviction(victim);
+    }
     if (!victim.hasExpired(record)) {
       database.evictAt(victim.slot, victim.hash, record);
       this.evictedKeys++;

@@ -144,5 +144,7 @@ export { NumberList, type Numbers } from './number-list';
 export { BlockQueue } from './jobs/block-queue';
 export { JobStatus, type Job, type JobData, type JobThread, type JobThreads } from './jobs/job';
 export { runJob } from './jobs/run-job';
-export { Account, Accounts } from './accounts/account';
+export { Account, type Totals } from './accounts/account';
+export { RANKS, type KeyPattern } from './accounts/accounts';
+export { OwnVictims } from './accounts/own-victims';
 export { Ledger } from './accounts/ledger';

@@ -28,6 +28,7 @@ export function Clients({ name: cluster }: TabProps) {
         {(load) => (
           <>
             <Busiest cluster={cluster} load={load} />
+            <Usage cluster={cluster} load={load} />
             <Slow cluster={cluster} load={load} />
           </>
         )}
@@ -85,6 +86,45 @@ function Busiest({ cluster, load }: { cluster: string; load: Load }) {
           { title: 'Traffic/s', unit: 'bytes', value: ({ bytes }) => bytes, isOptional: true },
           { title: 'Requests/s', unit: 'count', value: ({ requests }) => requests, hasBar: true },
           { title: 'Actions', show: (row) => <Stop cluster={cluster} {...senderOf(row)} /> },
+        ]}
+      />
+    </Block>
+  );
+}
+
+function Usage({ cluster, load }: { cluster: string; load: Load }) {
+  const countsKeys = load.usage.some(({ kind }) => kind === 'rest');
+  const rows = load.usage.filter(({ keys, kind }) => kind !== 'rest' || keys > 0);
+  const ofKeys: Column<Load['usage'][number]>[] = [
+    { title: 'Keys', unit: 'count', value: ({ keys }) => keys, isOptional: true },
+    { title: 'Memory', unit: 'bytes', value: ({ bytes }) => bytes, hasBar: true },
+    { title: 'Limit', unit: 'bytes', value: ({ limitBytes }) => limitBytes || null },
+    { title: 'When full', value: ({ whenFull }) => whenFull || 'by the policy', isOptional: true },
+    { title: 'Evicted', unit: 'count', value: ({ evictedKeys }) => evictedKeys, isOptional: true },
+  ];
+  return (
+    <Block title="Users and caches" note="memory is counted without compression">
+      <Table
+        name="usage"
+        rows={rows}
+        keyOf={({ kind, name }) => `${kind} ${name}`}
+        shownAtFirst={10}
+        empty="No user is connected."
+        columns={[
+          { title: 'User', value: ({ kind, name }) => ({ user: name, cache: `cache ${name}`, rest: 'other keys' })[kind] },
+          { title: 'Connections', unit: 'count', value: ({ connections, kind }) => (kind === 'user' ? connections : null) },
+          ...(countsKeys ? ofKeys : []),
+          { title: 'Refused', unit: 'count', value: ({ refusals }) => refusals, isOptional: true },
+          { title: 'Delayed', unit: 'count', value: ({ delays }) => delays, isOptional: true },
+          {
+            title: 'Actions',
+            show: ({ kind, name }) =>
+              kind === 'user' && (
+                <ActionButton action={addRules} fixed={{ cluster, name }} kind="link">
+                  Limit
+                </ActionButton>
+              ),
+          },
         ]}
       />
     </Block>

@@ -59,6 +59,12 @@ export const PROXY_COMMANDS = {
     'Tells another proxy the ports and the health of this one.',
     'admin no_auth no_multi',
   ),
+  'PROXY CLIENTS': declare(
+    'signature question id',
+    'bulk',
+    'Runs the CLIENT LIST or CLIENT KILL that a client has sent to another proxy.',
+    'admin no_auth no_multi',
+  ),
   'PROXY DRAIN': declare('', 'OK', 'Closes all clients gradually, and then ends the proxy.', 'admin'),
   'PROXY HELP': declare('', 'status[]', 'Explains the subcommands of PROXY.'),
   'PROXY HOTKEYS': declare(
@@ -67,6 +73,7 @@ export const PROXY_COMMANDS = {
     'Lists the busiest keys, with their rates per second.',
     'admin',
   ),
+  'PROXY OWN-CLIENTS': declare('', 'verbatim', 'Like CLIENT LIST, but only for this proxy.', 'admin'),
   'PROXY READ-YOUR-WRITES': declare(
     '<ON | OFF>',
     'OK',

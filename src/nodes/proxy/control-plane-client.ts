@@ -249,6 +249,11 @@ export class ControlPlaneClient implements ViewFollower {
     });
   }
 
+  /** Asks the config servers to keep a setting for all proxies. The next view shows whether they have. */
+  storeSetting(name: string, value: string): void {
+    this.link.ask(['COMMON', 'SET', 'proxy-setting', name, value], () => undefined);
+  }
+
   /** `answered` is not called while no config server is connected. */
   sendReport(report: SelfReport, answered: ReplyHandler): void {
     const { lastRefusal, version: settingsVersion } = this.kept;

@@ -73,9 +73,10 @@ export class Dispatch {
   }
 
   private get needsNoChecks(): boolean {
-    const { clientPause, drain, fixedModes, heldSlots, localCache, replicas, tracing } = this.node;
+    const { clientPause, drain, fixedModes, heldSlots, localCache, replicas, requiredMiddleware, tracing } = this.node;
     return (
       this.hooks === null &&
+      !requiredMiddleware.isLacking &&
       clientPause.mode === 'none' &&
       !drain.isLeaving &&
       !heldSlots.holdsDatabase &&
@@ -97,6 +98,7 @@ export class Dispatch {
   perform(session: Session, command: ReceivedCommand): void {
     const { backends, lanes, load, route, statistics } = this.node;
     const decision = route.plan(command, session.database);
+    if (session.user.limitsClients && decision < WRONG_ARITY && this.isHeldByLimits(session, command)) return;
     if (lanes.separatesReaders && decision < WRONG_ARITY && !session.flow.chooseLane(route.spec, command)) return;
     if (
       decision !== FORWARD ||
@@ -114,6 +116,14 @@ export class Dispatch {
     statistics.ran(route.spec.id);
     statistics.slotRequests[route.slot]++;
     if (--load.countdown <= 0) this.sample(session, route.spec, command);
+  }
+
+  /** Whether the command must wait for a limit of its user, or was refused for one. */
+  private isHeldByLimits(session: Session, command: ReceivedCommand): boolean {
+    const { spec } = this.node.route;
+    const refusal = session.passLimits(spec, command);
+    if (refusal !== null) reject(session, refusal, spec.name === 'EXEC');
+    return refusal !== null || session.wait === 'rate';
   }
 
   /** Sends a command whose keys are in the slot of the route. */
@@ -202,9 +212,11 @@ export class Dispatch {
 
   /** Returns why the command may not run, or null. It must be known and have a valid number of arguments. */
   private refusalOf(session: Session, spec: CommandSpec, decision: number): string | null {
-    const { access, drain, route, settings, siblings } = this.node;
+    const { access, drain, requiredMiddleware, route, settings, siblings } = this.node;
     const { command, connection } = session;
     if (!session.authenticated && (spec.flags & FLAG_NO_AUTH) === 0) return NO_AUTH;
+    const lack = requiredMiddleware.refusalOf(session, spec);
+    if (lack !== null) return lack;
     if (!route.passes(spec) && !this.maySwap(session, spec)) return reasonFor(decision, route, command);
     if ((spec.flags & FLAG_PROTECTED) !== 0) {
       const permission = settings.values['enable-debug-command'];

@@ -10,3 +10,4 @@ export { proxySettings, type ProxySettings } from './settings';
 export type { WorkerChannel, WorkerQuestion } from './workers/workers';
 export { middlewareOf } from './gateway/middleware';
 export { warmUpProxy } from './warm-up';
+export { demandServerLogin } from './gateway/start-gateway';

@@ -9,10 +9,10 @@
  * commands/ has the handlers for all that is not simply forwarded.
  */
 import { EventEmitter } from 'eventemitter3';
-import { AccessControl, Users } from '../../parts/acl';
+import { AccessControl, limitsKeys, ONLY_AT_DATA_NODES, Users } from '../../parts/acl';
 import { LOAD_TICK_MS, LoadSampler } from '../../parts/sessions';
 import { assert, CacheError, Output, ProcessGauge, warnAuthor, type World } from '../../base';
-import { commands, type CommandSpec } from '../../commands';
+import { commands, firstClientIdOf, type CommandSpec } from '../../commands';
 import { RATE_SAMPLE_EVERY_MS } from '../../parts/metrics';
 import {
   Listeners,
@@ -51,6 +51,7 @@ import { followView } from './follow-view';
 import { GatewayClient } from './gateway/gateway-client';
 import type { Login } from './gateway/login';
 import { TENANT, type Middleware } from './gateway/middleware';
+import { RequiredMiddleware } from './gateway/required-middleware';
 import { Tenants } from './gateway/tenants/tenants';
 import { HeldSlots } from './held-slots';
 import { LeaseFence } from './lease-fence';
@@ -134,6 +135,8 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
   readonly absence: Absence = new Absence(this);
   readonly access: AccessControl = new AccessControl(this);
   readonly selfCheck: SelfCheck = new SelfCheck(this);
+  readonly requiredMiddleware: RequiredMiddleware = new RequiredMiddleware(this);
+  readonly isProxy = true;
   readonly external: ExternalServer;
   readonly dial: Dial;
   readonly scripts = new ScriptCache();
@@ -196,6 +199,8 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
       (this.external.isAt(address) ? this.external.route!.dial : inside)(address, ...rest);
     this.startedMs = world.clock.monotonicMs();
     this.runId = world.random.identifier();
+    if (settings.values['config-servers'].length + settings.values.siblings.length > 0)
+      this.nextSessionId += firstClientIdOf(this.runId);
     this.serverSockets = new Listeners(
       world,
       (connection) => this.accept(connection),
@@ -211,6 +216,7 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
     this.users = new Users(this);
     this.passwordsAtStart = outgoingPasswordsOf(settings.values);
     settings.guard('admin-user', (isOn) => (isOn || !this.hasAdminUser ? null : 'turning it off needs a restart'));
+    settings.onChange('require-middleware', () => this.requiredMiddleware.review());
     settings.onChange('admin-user', () => this.users.applyPasswords());
     this.load = new LoadSampler(world.clock, SAMPLES_PER_SECOND_MAX);
     this.tracing = { monitors: new Monitors(this), slowLog: new SlowLog(this), tracking: new Tracking(this) };
@@ -251,6 +257,9 @@ export class ProxyNode extends EventEmitter<ProxyNodeEvents> {
     const { values } = this.settings;
     this.memory.open();
     this.users.loadAtStart();
+    if (this.users.all.some(({ limits }) => limitsKeys(limits)) && !this.hasView)
+      throw new CacheError('BAD_SETTING', ONLY_AT_DATA_NODES);
+    this.dispatch.review();
     if (values.middleware !== '' && this.middleware === null)
       throw new CacheError(
         'BAD_SETTING',

@@ -11,7 +11,7 @@ import { EventEmitter } from 'eventemitter3';
 import { AccessControl, Users } from '../../parts/acl';
 import { assert, CacheError, isFailpointOn, Output, ProcessGauge, realClock, type Clock, type World } from '../../base';
 import { Blocking, KeyEvents } from '../../parts/call';
-import { commands, FLAG_RUNS_SCRIPT, type CommandArguments, type CommandSpec } from '../../commands';
+import { commands, firstClientIdOf, FLAG_RUNS_SCRIPT, type CommandArguments, type CommandSpec } from '../../commands';
 import {
   Listeners,
   protocolLimitsOf,
@@ -50,6 +50,10 @@ import { makeFilesPrivate } from './persistence/private-files';
 import { WorkerJobs } from './persistence/worker-jobs';
 import { SkippedData } from './persistence/skipped-data';
 import { optionsOfWords, Shutdown, type ShutdownAnswer, type ShutdownOptions } from './persistence/shutdown';
+import { storedQuotas } from './quotas/quota-file';
+import { Quotas } from './quotas/quotas';
+import { EvictableMemory } from './quotas/reports';
+import { UserQuotas } from './quotas/user-quotas';
 import { Removals } from './removals';
 import type { Downgrader } from './replication/downgrader';
 import { Replication } from './replication/replication';
@@ -69,8 +73,6 @@ import { SmallerReplicas } from './replication/smaller-replicas';
 import { HitEstimator } from './sizing/hit-estimator';
 import { Statistics } from './statistics';
 import { KeySizes } from './tracing/key-sizes';
-import { Quotas } from './tenants/quotas';
-import { storedTenants } from './tenants/tenant-file';
 import { Tracing } from './tracing/tracing';
 import { Watches } from './watch';
 
@@ -115,8 +117,10 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
   readonly threads: WorkerJobs | undefined;
   readonly throttle: Throttle;
   readonly smallerReplicas: SmallerReplicas;
-  /** Null until a gateway has named a tenant. */
+  /** Null until a user, a tenant or a cache has keys of its own. */
   quotas: Quotas | null = null;
+  readonly userQuotas: UserQuotas = new UserQuotas(this);
+  readonly evictable: EvictableMemory = new EvictableMemory(this);
   readonly periodicWork: PeriodicWork;
   readonly hitEstimator: HitEstimator;
   /** Runs internal work between two commands. */
@@ -202,6 +206,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     this.clusterClock = asksCluster ? new ClusterClock(world.clock, world.log) : null;
     this.startedMs = world.clock.monotonicMs();
     this.runId = world.random.identifier();
+    if (values['config-servers'].length > 0) this.nextSessionId += firstClientIdOf(this.runId);
     this.serverSockets = new Listeners(
       world,
       (connection) => this.accept(connection),
@@ -276,7 +281,10 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
       this.emit('listening');
       this.keyspace.compression.measure();
       await this.persistence.start();
-      for (const prefix of storedTenants(this)) this.ensureQuotas().count(prefix);
+      const { caches, tenants } = storedQuotas(this);
+      for (const prefix of tenants) this.ensureQuotas().tenants.count(prefix);
+      for (const declaration of caches) this.ensureQuotas().caches.take(declaration);
+      this.userQuotas.start();
       this.controlPlane?.start();
       this.replication.start();
       this.hitEstimator.restart();
@@ -289,7 +297,10 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
   }
 
   ensureQuotas(): Quotas {
-    return (this.quotas ??= new Quotas(this));
+    if (this.quotas !== null) return this.quotas;
+    this.quotas = new Quotas(this);
+    this.quotas.usage.follow();
+    return this.quotas;
   }
 
   /** The clock by which keys expire. */
@@ -368,6 +379,7 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     const failure = this.gracefulShutdown.saveAtStop();
     this.suspension.abandon();
     this.controlPlane?.stop();
+    this.quotas?.stop();
     this.keySizes.stop();
     this.periodicWork.stop();
     this.memory.account.close();
@@ -548,10 +560,5 @@ export class DataNode extends EventEmitter<DataNodeEvents> {
     const durationMs = this.world.clock.monotonicMs() - this.turnStartMs;
     this.statistics.sawTurn(durationMs);
     this.moves?.meter.sawTurn(durationMs, this.statistics.commands, this.dispatch.lastSession);
-  }
-
-  /** Whether writes that need memory must be refused, because memory is short and no key may be evicted. */
-  isOutOfMemory(): boolean {
-    return this.memory.refusal() !== null;
   }
 }

@@ -46,13 +46,12 @@ import {
   NOT_IN_TRANSACTION,
   notForSubscribers,
 } from '../../parts/sessions';
-import { limitIn } from '../../parts/tenants';
 import { MONITOR_CLIENT_NAME } from '../../parts/views';
 import { notingLibraries } from './control/local-overrides';
 import { isDirectClient } from './control/rights';
 import type { DataNode } from './data-node';
 import { topologyRefusalOf } from './cluster-clients/handlers';
-import { KEYSPACE_OF_REPLICA, RULES_CHANGED } from './error-replies';
+import { KEYSPACE_OF_REPLICA, OUT_OF_MEMORY, RULES_CHANGED } from './error-replies';
 import { handlers } from './handlers';
 import { takeNote } from './moves/notes';
 import { NodeCall, type NodeHandler } from './node-call';
@@ -189,7 +188,7 @@ export class Dispatch {
     }
     if (node.clusterClients !== null && session.isApplication && this.isRedirected(session, spec, args)) return;
     if (session.isAtDirectPort && this.endsAtDirectPort(session, spec, args)) return;
-    const flags = (spec.flags & FLAG_RUNS_SCRIPT) === 0 ? spec.flags : this.prepareForScript(spec, args, transaction);
+    const flags = (spec.flags & FLAG_RUNS_SCRIPT) === 0 ? spec.flags : this.prepareForScript(session, spec, args);
     if (node.gate !== null) {
       if (session.isAtDirectPort) node.directPort!.dismissals.noteCommand(session, spec, flags);
       const refusal = node.gate.reasonAgainst(spec, transaction, flags);
@@ -204,9 +203,7 @@ export class Dispatch {
     }
     if (node.slotGate !== null && node.slotGate.hasObstacle && this.isMisplaced(session, spec, args)) return;
     const needsMemory = transaction === null ? (flags & FLAG_DENYOOM) !== 0 : transaction.needsMemory(spec);
-    const shortage = needsMemory
-      ? (node.quotas?.refusal(session.database, spec, args) ?? node.memory.refusal(args))
-      : null;
+    const shortage = needsMemory ? this.shortageFor(session, spec, args) : null;
     if (shortage !== null) return this.reject(session, spec, shortage);
     if ((spec.flags & FLAG_RUNS_SCRIPT) !== 0 && session.scriptLimit !== null && this.isOutOfTurn(session, spec))
       return;
@@ -279,25 +276,40 @@ export class Dispatch {
     return reason !== null;
   }
 
-  /** Refuses a tenant's script, or a transaction with one, if others must have a turn first. Else it makes room for it. */
+  /** Evicts keys if necessary. Returns the error reply to a command that needs memory, or null if it may run. */
+  private shortageFor({ database, transaction }: Session, spec: CommandSpec, args: ReceivedCommand): string | null {
+    const { memory, quotas } = this.node;
+    if (quotas === null) return memory.refusal(args);
+    const shortage = quotas.guard.refusal(database, spec, args, transaction) ?? memory.refusal(args);
+    return this.mayOverdraw(shortage, spec, args) ? null : shortage;
+  }
+
+  private mayOverdraw(shortage: string | null, spec: CommandSpec, args: ReceivedCommand): boolean {
+    const { memory, quotas } = this.node;
+    return shortage === OUT_OF_MEMORY && !memory.account.isFull && quotas?.guard.mayOverdraw(spec, args) === true;
+  }
+
+  /** Refuses a tenant's script, or a transaction with one, if others must have a turn first. */
   private isOutOfTurn(session: Session, spec: CommandSpec): boolean {
-    const { quotas, scripting } = this.node;
+    const { scripting } = this.node;
     const { scriptLimit, transaction } = session;
     const isExec = spec.name === 'EXEC';
     const flags = transaction === null ? (isExec ? 0 : spec.flags) : isExec ? transaction.flags : 0;
     if ((flags & FLAG_RUNS_SCRIPT) === 0) return false;
     const refusal = scripting.runner.turns.refusalOf(scriptLimit!);
-    if (refusal === null) quotas?.makeRoomFor(scriptLimit!.owner);
-    else this.reject(session, spec, refusal);
+    if (refusal !== null) this.reject(session, spec, refusal);
     return refusal !== null;
   }
 
   /** Evicts keys, because a script cannot. Returns the flags by which the command must be checked. */
-  private prepareForScript(spec: CommandSpec, args: ReceivedCommand, transaction: Transaction | null): number {
+  private prepareForScript({ database, transaction }: Session, spec: CommandSpec, args: ReceivedCommand): number {
     const { node } = this;
     const isExec = spec.name === 'EXEC';
     if (node.suspension.isActive || (isExec && ((transaction?.flags ?? 0) & FLAG_RUNS_SCRIPT) === 0)) return spec.flags;
-    const isOutOfMemory = (node.scripting.runner.bridge.isOutOfMemory = node.isOutOfMemory());
+    node.quotas?.guard.beforeScript(database, spec, args);
+    const shortage = node.memory.refusal();
+    const isOutOfMemory = shortage !== null && !this.mayOverdraw(shortage, spec, args);
+    node.scripting.runner.bridge.isOutOfMemory = isOutOfMemory;
     const isChecked = isOutOfMemory || node.gate !== null || transaction !== null;
     return isChecked && !isExec ? node.scripting.flagsOf(spec, args) : spec.flags;
   }
@@ -330,7 +342,7 @@ export class Dispatch {
     for (let spec; !session.isSuspended && (spec = queue.shift()) !== null;) {
       // A CLIENT REPLY OFF or CLIENT KILL in the queue applies to the replies after it.
       if (session.replyMode === REPLY_OFF || session.closing) reply.out = node.discardedReplies;
-      const excess = this.call.isReplay ? null : node.quotas?.refusalWithin(spec, queue.args, false);
+      const excess = this.call.isReplay ? null : node.quotas?.guard.refusalWithin(spec, queue.args, 'transaction');
       if (excess != null) this.reject(session, spec, excess);
       else if (!this.isDenied(session, spec, queue.args, RULES_CHANGED)) this.executeNested(session, spec, queue.args);
       node.discardedReplies.clear();
@@ -359,7 +371,7 @@ export class Dispatch {
     const { spec, args } = parked;
     this.node.pushes.flush();
     if (this.isDenied(session, spec, args) || this.isMisplaced(session, spec, args)) return;
-    const shortage = (spec.flags & FLAG_DENYOOM) === 0 ? null : this.node.memory.refusal();
+    const shortage = (spec.flags & FLAG_DENYOOM) === 0 ? null : this.shortageFor(session, spec, args);
     if (shortage !== null) return this.reject(session, spec, shortage);
     this.call.retried = parked;
     this.perform(session, spec, this.handlerOf[spec.id]!, args);
@@ -505,8 +517,8 @@ export class Dispatch {
       if (session.reply.out !== out && session.reply.out !== session.out) session.reply.out.clear();
       session.reply.out = out;
       if (this.call.isInScript) out.clear();
-      // A tenant at its limit must not fill the log.
-      if (limitIn(text) === null)
+      // A user or a tenant at its limit must not fill the log.
+      if (!text.startsWith('OOM the limit'))
         this.node.world.log('warning', `${this.call.spec.name} has failed: ${(error as Error).message}`);
       if (error instanceof LimitReached && session.out.length > written) this.takeReplyBack(session, written);
       if (session.closing && out === session.out) return;

@@ -66,6 +66,7 @@ export const MEMBER_SECTION = sectionInParts('Member', (node: DataNode) => [
     number_of_libraries: node.scripting.functions.libraries.length,
     ...(node.deletions.infoText !== '' && { slotcache_deletions: node.deletions.infoText }),
   },
+  node.evictable.fields,
   compressionFields(node),
   fileStateFields(node),
   progressFields(node),
@@ -192,6 +193,7 @@ function memoryFields(node: DataNode): Fields[] {
       mem_not_counted_for_evict: 0,
     },
     replicationMemoryFields(node),
+    node.evictable.fields,
     {
       mem_clients_normal: totalsOf(node).memory.totalBytes,
       mem_cluster_links: 0,

@@ -4,10 +4,12 @@
 import { commands, replyName } from '../../commands';
 import { accountSamples, Histogram, type Fields, type MetricsSource } from '../../parts/metrics';
 import type { MetricName, Sample, ShortName } from '../../parts/prometheus';
+import { usageSamples } from '../../parts/sessions';
 import { certificateSamples } from '../../parts/views';
 import type { DataNode } from './data-node';
 import { SECTIONS } from './info-sections';
 import { compressionSamples } from './memory/compression';
+import { usageOf } from './quotas/reports';
 
 /** Fields of INFO whose metric has the same name after `redis_`. */
 const SAME_NAME = `uptime_in_seconds process_id connected_clients blocked_clients tracking_clients connected_slaves
@@ -75,6 +77,7 @@ export function serverMetrics(node: DataNode): MetricsSource {
       ...labelledSamples(node),
       ...estimateSamples(node),
       ...compressionSamples(node),
+      ...usageSamples(usageOf(node), node.quotas !== null && !node.isReplica),
       ...node.diskSpace.samples(),
       ...accountSamples(node.memory.account),
       ...certificateSamples(node.serverSockets),

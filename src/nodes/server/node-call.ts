@@ -16,7 +16,7 @@ export class NodeCall extends Call {
   declare session: Session;
 
   override checkResultSize(bytes: number, laterBytesMin = 0): void {
-    if (bytes + laterBytesMin > MIB) this.node.quotas?.checkResult(bytes + laterBytesMin);
+    if (bytes + laterBytesMin > MIB) this.node.quotas?.guard.checkResult(bytes + laterBytesMin);
     super.checkResultSize(bytes, laterBytesMin);
   }
 

@@ -158,6 +158,7 @@ export class PeriodicWork {
     this.node.memory.review();
     this.node.smallerReplicas.review();
     this.node.quotas?.review();
+    this.node.evictable.review();
     if (settings.values['activedefrag']) keyspace.compactor.check(this.node.memory.movedBytesMax);
   }
 

@@ -4,7 +4,7 @@
  * The interface keeps Session independent of the rest of the node, and lets a Replayer run the commands of a file or of
  * a master through the same class.
  */
-import type { User } from '../../parts/acl';
+import type { Users } from '../../parts/acl';
 import type { Output, World } from '../../base';
 import type { Blocking, Parked } from '../../parts/call';
 import type { CommandSpec } from '../../commands';
@@ -24,13 +24,14 @@ import type { Watches } from './watch';
 interface CommandRunner {
   resolve(session: Session, args: ReceivedCommand): CommandSpec | null;
   execute(session: Session, spec: CommandSpec, args: ReceivedCommand): void;
+  reject(session: Session, spec: CommandSpec, error: string): void;
   retry(session: Session, parked: Parked): void;
   timedOut(session: Session, parked: Parked, replyStart: number): void;
 }
 
 export interface SessionHost {
   readonly world: World;
-  readonly users: { readonly defaultUser: User };
+  readonly users: Pick<Users, 'clientLimits' | 'defaultUser'>;
   readonly settings: ServerSettings;
   readonly memory: { readonly clients: ClientMemory };
   readonly throttle: Pick<Throttle, 'holds' | 'isActive'>;

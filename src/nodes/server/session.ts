@@ -11,8 +11,9 @@
  *   turn       It has run for a slice of time, or has written many replies. The other clients come first.
  *   replies    It does not read. It is still read from, because it may write a whole pipeline before it reads.
  *   throttle   Its writes pile up; see Throttle.
+ *   rate       Its user sends more commands than its limit allows; see ClientLimits.
  */
-import type { User } from '../../parts/acl';
+import type { Admission, User } from '../../parts/acl';
 import type { ScriptLimit, Tenant } from '../../parts/tenants';
 import type { FixedSlots } from './scripts/fixed-slots';
 import { assert, Output, storeAsDoubles } from '../../base';
@@ -35,6 +36,7 @@ import type { Watcher } from './watch';
 /** The properties and modes that a client has chosen with its commands. A Session has them. */
 export class ClientState {
   name = '';
+  admission: Admission | null = null;
   libraryName = '';
   libraryVersion = '';
   followsRedirects = false;
@@ -145,9 +147,9 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   outputBytes = 0;
   /** When the output exceeded its soft limit (monotonic ms); 0 if it is within the limit. */
   overSoftLimitSinceMs = 0;
-  deferral: 'turn' | 'replies' | 'throttle' | null = null;
+  deferral: 'turn' | 'replies' | 'throttle' | 'rate' | null = null;
 
-  /** A copy of the command that a pause or the throttle holds back. */
+  /** A copy of the command that a pause, the throttle or the rate holds back. */
   private postponed: BatchedCommand | null = null;
   /** A client within the process expects its replies at once. */
   private mayDefer: boolean;
@@ -217,7 +219,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     const { postponed } = this;
     this.postponed = null;
     this.node.beginBatch();
-    if (postponed !== null) this.runCommand(postponed);
+    if (postponed !== null) this.runCommand(postponed, true);
     this.runCommands();
     this.endBatch();
   }
@@ -253,6 +255,24 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     this.postponed = BatchedCommand.copyOf(args);
     this.reply.out = this.out;
     this.deferral = 'throttle';
+    return true;
+  }
+
+  /** Whether the command must wait for a limit of its user, or was refused for one. */
+  private isHeldByLimits(spec: CommandSpec, args: ReceivedCommand): boolean {
+    const { dispatch, statistics, users, world } = this.node;
+    if (!this.isApplication || this.feed !== null) return false;
+    const verdict = users.clientLimits.verdictOn(this, spec, statistics.measuredMs);
+    if (typeof verdict === 'string') {
+      dispatch.reject(this, spec, verdict);
+      if (this.reply.out !== this.out) this.unmute();
+      return true;
+    }
+    if (verdict === 0 || !this.mayDefer) return false;
+    this.postponed = BatchedCommand.copyOf(args);
+    this.reply.out = this.out;
+    this.deferral = 'rate';
+    world.timers.after(verdict, () => this.deferral === 'rate' && this.proceed());
     return true;
   }
 
@@ -320,13 +340,14 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   }
 
   /** Runs a parsed command, keeps it if a pause is in force, or replies why it is invalid. */
-  private runCommand(args: ReceivedCommand): void {
+  private runCommand(args: ReceivedCommand, hasWaited = false): void {
     const { node } = this;
     if (this.subscriptions !== null) node.pushes.flush();
     if (this.heldPushes !== null) this.releasePushes(this.heldPushes);
     if (this.replyMode !== REPLY_ON) this.mute();
     const spec = node.dispatch.resolve(this, args);
     if (spec !== null) {
+      if (this.user.limitsClients && !hasWaited && this.isHeldByLimits(spec, args)) return;
       if (node.isPausedFor(this, spec, args)) {
         this.postpone(BatchedCommand.copyOf(args));
         return;
@@ -643,10 +664,11 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     return true;
   }
 
-  /** Whether a client that leaves now has waited for held replies. It may then have sent newer writes elsewhere. */
+  /** Whether a client that leaves now has waited for held replies or for its rate. It may then have sent newer writes elsewhere. */
   private get hasGivenUp(): boolean {
     const waitedMs = this.node.world.clock.monotonicMs() - this.lastActiveMs;
-    return this.deferral === 'replies' && this.heldBytes > 0 && waitedMs >= WAITED_MS_MIN;
+    const isHeld = this.deferral === 'rate' || (this.deferral === 'replies' && this.heldBytes > 0);
+    return isHeld && waitedMs >= WAITED_MS_MIN;
   }
 
   /** The commands that a client has sent before it left would have run without a deferral. A proxy asks about its own. */
@@ -689,6 +711,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
     const waits = Number(this.parked !== null) + Number(postponed !== null) + Number(this.isSuspended);
     assert(waits <= 1, 'a command waits for one reason');
     assert(deferral !== 'throttle' || postponed !== null, 'the throttle holds a command back');
+    assert(deferral !== 'rate' || postponed !== null, 'the rate holds a command back');
     assert(this.isAtDirectPort || !(this.isDismissed || this.hasInputEnded), 'only a direct client takes its leave');
     assert(!this.isKilled || this.closing, 'a killed session runs no command');
     assert(this.parser.authenticated === this.authenticated, 'the parser has the limits of the login');

@@ -26,6 +26,8 @@ export class Transaction {
   readonly queue = new CommandQueue();
   /** Memory of the queue. */
   memoryBytes = 0;
+  /** What the queued writes are thought to add to the data. Only a node with quotas counts it. */
+  growthBytes = 0;
   /** The flags (FLAG_…) of all queued commands together. */
   flags = 0;
   /** The flags that each of them has. */

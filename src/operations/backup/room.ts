@@ -177,7 +177,12 @@ function masterOf(id: string, group: number, info: string, keepsKeys: boolean, e
     group,
     limitBytes: Math.min(bytesOf('maxmemory') || Infinity, fittingBytes),
     usedBytes: keepsKeys ? usedBytes : 0,
-    evictableBytes: keepsKeys ? evictableShare * usedBytes : 0,
+    evictableBytes: keepsKeys
+      ? Math.max(
+          evictableShare * usedBytes,
+          Math.min(EVICTED_SHARE_MAX * usedBytes, bytesOf('slotcache_willing_bytes')),
+        )
+      : 0,
     canCompress: isOurs,
     savableBytes: Math.max(0, savedBytesMaxIn((name) => infoField(info, name)) - (keepsKeys ? savedBytes : 0)),
     density: usedBytes / (usedBytes + savedBytes) || 1,

@@ -25,12 +25,15 @@ export class RestoreRecord {
     readonly second: number,
   ) {}
 
+  static async isPossible(context: HistoryContext): Promise<boolean> {
+    return haveHistory(await readHistories(context));
+  }
+
   /** Waits for the next second. Returns null if a group keeps no history, or is too old for a record. */
   static async begin(context: HistoryContext): Promise<RestoreRecord | null> {
     const members = await readHistories(context);
     const masters = members.filter(({ isCurrent }) => isCurrent);
-    if (masters.length === 0 || masters.some(({ restored, sets }) => restored === undefined || sets.length === 0))
-      return null;
+    if (!haveHistory(members)) return null;
     const nowMs = Math.max(...masters.map((member) => member.nowMs));
     const second = Math.floor(nowMs / SECOND_MS) + 1;
     await sleep(context.world.timers, second * SECOND_MS - nowMs + (masters.length > 1 ? CLOCKS_DIFFER_MS : 0));
@@ -50,6 +53,12 @@ export class RestoreRecord {
     if (isDue || this.hashes.size >= KEYS_AT_ONCE) await this.write();
   };
 
+  /** Like `add`, for keys that are about to change. The record has them even if the process is killed a moment later. */
+  readonly addAtOnce = (database: number, keys: readonly Buffer[]): Promise<void> => {
+    for (const key of keys) this.hashes.add(database, new Bytes(key));
+    return this.write();
+  };
+
   /** Must be called at the end too. A member that is away is left out, because the undo joins what all of them have. */
   async write(): Promise<void> {
     const { context, hashes, keepers, second } = this;
@@ -62,6 +71,11 @@ export class RestoreRecord {
     );
     this.writtenMs = context.world.clock.monotonicMs();
   }
+}
+
+function haveHistory(members: readonly Member[]): boolean {
+  const masters = members.filter(({ isCurrent }) => isCurrent);
+  return masters.length > 0 && masters.every(({ restored, sets }) => restored !== undefined && sets.length > 0);
 }
 
 /** @throws Problem refused (rejects) */

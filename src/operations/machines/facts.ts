@@ -99,7 +99,10 @@ function membersIn(view: ClusterView, rows: ReadonlyMap<string, NodeListRow>): P
 function sizeIn(row: NodeListRow): [number, GroupSize][] {
   const { duty, evicts, group, 'max-bytes': maxBytes, 'used-bytes': usedBytes } = row;
   if (usedBytes == null || maxBytes == null || duty !== 'serve') return [];
-  return [[group, { usedBytes, compressedBytes: row['compressed-bytes'], maxBytes, evicts: evicts === 'yes' }]];
+  // A cache gives way to any change.
+  const keptShare = Math.max(0, 1 - (row['cache-bytes'] ?? 0) / Math.max(1, usedBytes));
+  const compressedBytes = row['compressed-bytes'] && row['compressed-bytes'] * keptShare;
+  return [[group, { usedBytes: usedBytes * keptShare, compressedBytes, maxBytes, evicts: evicts === 'yes' }]];
 }
 
 /** The layout as if all machines answered. Returns null if one of them is not listed, as in other setups. */

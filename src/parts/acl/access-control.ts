@@ -59,7 +59,7 @@ export class AccessControl implements CallAccess {
     session: AclSession & { admittedUser?: User | null },
     credentials: Credentials,
     command: string,
-  ): boolean {
+  ): boolean | string {
     const login = this.find(credentials, this.node.users.sharesAllPorts || session.isAtDirectPort === true);
     const isDecided = this.isDelegated && session.admittedUser !== undefined;
     // The Sentinel port shows only addresses. Clients may share a password for it that the hook does not know.
@@ -75,6 +75,8 @@ export class AccessControl implements CallAccess {
       });
       return false;
     }
+    const refusal = session.mode === 'sentinel' ? null : this.node.users.clientLimits.admit(session, user);
+    if (refusal !== null) return refusal;
     session.user = user;
     if (login?.user === user) this.logins.set(session, login);
     return true;

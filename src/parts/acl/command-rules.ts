@@ -29,6 +29,10 @@ export class CommandRules {
     return !this.allowed.includes(0);
   }
 
+  get allowsAnyWrite(): boolean {
+    return commands.all.some(({ id, isWrite }) => isWrite && this.allowed[id] === 1);
+  }
+
   /** Whether it allows all commands that have none of these flags. */
   allowsAllWithout(flags: number): boolean {
     return commands.all.every((spec) => (spec.flags & flags) !== 0 || this.allowed[spec.id] === 1);

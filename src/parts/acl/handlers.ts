@@ -22,6 +22,7 @@ import {
 import type { ReplyWriter } from '../../resp';
 import { explain, type AccessLogEntry } from './access-control';
 import { ABSENT_CATEGORY } from './command-rules';
+import { ONLY_AT_DATA_NODES } from './limits';
 import type { Selector } from './selector';
 import { User } from './user';
 import type { AclHandler, Users } from './users';
@@ -144,6 +145,8 @@ export const aclHandlers = {
     if (name.length > NAME_BYTES_MAX || rules.some(({ length }) => length > RULE_BYTES_MAX))
       return call.reply.error('ERR the name of a user may have 64 KiB, and a rule 1 MiB');
     if (!User.isValidName(name)) return call.reply.error("ERR Usernames can't contain spaces or null characters");
+    if (call.node.isProxy === true && rules.some((rule) => /^(?:memory|when-full)=/i.test(rule)))
+      return call.reply.error(`ERR ${ONLY_AT_DATA_NODES}`);
     const error = call.node.users.change(name, rules, call.session);
     if (error === null) call.reply.ok();
     else if (error.reason === null)

@@ -148,6 +148,11 @@ export class Selector {
     return this.keys?.all.map(({ text }) => text) ?? [];
   }
 
+  get writablePatterns(): string[] {
+    if (!this.commandRules.allowsAnyWrite) return [];
+    return this.keys?.all.filter(({ access }) => (access & WRITE) !== 0).map(({ text }) => text) ?? ['*'];
+  }
+
   /** Whether it has this access to all keys with the prefix. With 0, any access is enough. */
   covers(prefix: Uint8Array, needed: number): boolean {
     return this.keys?.all.some((each) => (each.access & needed) === needed && each.coversPrefix(prefix)) ?? true;

@@ -1,5 +1,5 @@
 /**
- * User: a name, passwords and selectors. Sessions refer to the object, so a change applies to them at once.
+ * User: a name, passwords, selectors and limits. Sessions refer to the object, so a change applies to them at once.
  * Only the SHA-256 of a password is kept.
  *
  * Rules are applied to a copy, which is taken over only if all are valid. So no client ever sees half of a change.
@@ -9,6 +9,7 @@ import { createHash, timingSafeEqual } from 'node:crypto';
 import { ascii, EMPTY_BUFFER } from '../../base';
 import type { CommandArguments, CommandSpec } from '../../commands';
 import { BAD_SYNTAX, isOneWord } from './command-rules';
+import { limitsClients, NO_LIMITS, rulesOfLimits, withRule, type UserLimits } from './limits';
 import { Selector, type Denial } from './selector';
 
 /** A rule that was refused, and why. Without a reason, it opens a selector that is never closed. */
@@ -34,6 +35,11 @@ export class User {
   mayRunAnyScript = false;
   /** Whether `seesKey` is true of all keys. */
   seesAllKeys = false;
+  /** Whether ClientLimits must see its commands. */
+  limitsClients = false;
+  limits: UserLimits = NO_LIMITS;
+  /** The patterns of the keys that it may write. */
+  ownPatterns: readonly string[] = [];
   passwordHashes: readonly string[] = [];
   /** The first one gets the rules that are not in parentheses. */
   selectors: readonly Selector[];
@@ -136,6 +142,8 @@ export class User {
     draft.isUnrestricted = draft.selectors.some(({ allowsAll }) => allowsAll);
     draft.mayRunAnyScript = draft.selectors.some(({ allowsAnyScript }) => allowsAnyScript);
     draft.seesAllKeys = draft.selectors.some((selector) => selector.covers(EMPTY_BUFFER, 0));
+    draft.ownPatterns = [...new Set(draft.selectors.flatMap((each) => each.writablePatterns))];
+    draft.limitsClients = limitsClients(draft.limits);
     Object.assign(this, draft);
     return null;
   }
@@ -147,7 +155,8 @@ export class User {
   /** The line of ACL LIST and of an ACL file. */
   toString(): string {
     const selectors = this.selectors.map((selector, i) => (i === 0 ? String(selector) : `(${selector})`));
-    return ['user', this.name, ...this.flags, ...this.passwordHashes.map((hash) => `#${hash}`), ...selectors].join(' ');
+    const hashes = this.passwordHashes.map((hash) => `#${hash}`);
+    return ['user', this.name, ...this.flags, ...hashes, ...selectors, ...rulesOfLimits(this.limits)].join(' ');
   }
 
   private apply(rule: string, { hashes, selectors }: Lists, hasAllChannels: boolean): string | null {
@@ -168,7 +177,10 @@ export class User {
       hashes.clear();
       selectors.splice(0, selectors.length, this.selectors[0]);
     } else {
-      return selectors[0].apply(rule);
+      const limits = withRule(this.limits, rule);
+      if (limits === null) return selectors[0].apply(rule);
+      if (typeof limits === 'string') return limits;
+      this.limits = limits;
     }
     return null;
   }

@@ -24,9 +24,10 @@ import {
   type Setting,
   type World,
 } from '../../base';
-import { closeClient, type CallSession, type CommandCall } from '../../commands';
+import { closeClient, type CallSession, type CommandCall, type CommandSpec } from '../../commands';
 import type { AccessControl } from './access-control';
 import { parseAclFile } from './acl-file';
+import { ClientLimits, type Admission } from './client-limits';
 import { heapBytesOf, usersBytesMax, weightOf } from './room';
 import type { Denial } from './selector';
 import { ACCESS_SETTINGS } from './settings';
@@ -48,9 +49,13 @@ export class Users {
   sharesAllPorts = false;
   /** It grows with each change of a user. */
   revision = 0;
+  /** It is called after each change of a user. */
+  onChange: () => void = () => undefined;
+  readonly clientLimits: ClientLimits;
 
   constructor(private readonly node: AclHost) {
     const { settings } = node;
+    this.clientLimits = new ClientLimits(node);
     this.defaultUser = this.userOfRequirepass();
     this.byName.set(DEFAULT, this.defaultUser);
     this.heapBytes = weightOf(this.defaultUser);
@@ -250,9 +255,10 @@ export class Users {
     return user;
   }
 
-  /** Closes the clients whose user is gone, or who have a subscription that is no longer allowed. */
+  /** Closes the clients whose user is gone or keeps them out, or who have a subscription that is no longer allowed. */
   private reviewSessions(caller: AclSession | null): void {
     this.revision++;
+    this.clientLimits.keepOnly((name) => [this.get(name), this.getShared(name)].some((user) => user?.limitsClients));
     for (const session of this.node.sessions.values()) {
       const { subscriptions, user } = session;
       session.blocked?.checkRules?.();
@@ -263,9 +269,10 @@ export class Users {
         (['channel', 'pattern', 'shard'] as const).every((kind) =>
           [...subscriptions[kind]].every((name) => user.maySubscribe(name, kind === 'pattern')),
         );
-      if (mayListen && (this.byName.get(user.name) === user || this.isShared(user) || user instanceof Guest)) continue;
-      closeClient(session, caller);
+      const hasUser = this.byName.get(user.name) === user || this.isShared(user) || user instanceof Guest;
+      if (!mayListen || !hasUser || !this.clientLimits.keeps(session)) closeClient(session, caller);
     }
+    this.onChange();
   }
 }
 
@@ -274,6 +281,8 @@ export class Guest extends User {}
 
 export interface AclSession extends CallSession {
   user: User;
+  admission: Admission | null;
+  readonly lastSpec: CommandSpec | null;
   readonly transaction: object | null;
   readonly isAtDirectPort?: boolean;
   /** A command that waits at another server, which does not know the rules. */
@@ -288,6 +297,8 @@ export interface AclHost {
     typeof ACCESS_SETTINGS & Record<'requirepass' | 'requirepass-alternate' | 'dir', Setting<string>>
   >;
   readonly hasAdminUser?: boolean;
+  /** The data nodes do not know the users of a proxy, so those can have no rule for their keys. */
+  readonly isProxy?: boolean;
   readonly sessions: ReadonlyMap<number, AclSession>;
   readonly statistics: { readonly denials: Record<Denial['reason'], number> };
   readonly users: Users;

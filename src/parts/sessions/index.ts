@@ -45,3 +45,4 @@ export { ClientMemory, clientParts, UNREAD_BYTES_MAX } from './client-memory';
 export { FanOut, pushProtocolOf } from './fan-out';
 export { Rehearsal } from './rehearsal';
 export { IS_POP, putBackOf, WAITED_MS_MIN } from './pops';
+export { mergeUsage, NO_USAGE, usageRowsOf, usageSamples, type UsageRow } from './usage';

@@ -7,6 +7,7 @@ import { decodeUtf8, objectOf, sum, type Parsed } from '../../base';
 import { shownCommand } from '../../commands';
 import { clientOf, NAME_CHARS_MAX, type LoadRow, type LoadSampler, type Sample } from './load-sampler';
 import type { SlowCommands } from './slow-commands';
+import { USAGE_ROW, type UsageRow } from './usage';
 
 /** A table has so many rows with the most requests, and so many with the most written bytes. */
 const ROWS_MAX = { requests: 20, writtenBytes: 5 };
@@ -25,6 +26,8 @@ export type LoadReport = Parsed<typeof LOAD_REPORT>;
 export const LOAD_REPORT = v.object({
   requests: v.number(),
   ...v.entriesFromList(['users', 'clients', 'commands', 'prefixes', 'keys'], ROWS),
+  /** A node of 0.6.0 does not tell it. */
+  usage: v.optional(v.array(USAGE_ROW), []),
   /** Who has sent the commands of its slow log. The log of a data node has no users, and knows only the address of a proxy. */
   senders: v.array(
     v.object({ ...v.entriesFromList(['command', 'user', 'name', 'address'], v.string()), atMs: v.number() }),
@@ -32,7 +35,11 @@ export const LOAD_REPORT = v.object({
 });
 
 /** @param slowLog of its entries, only those with a user are reported */
-export function loadReportOf(sampler: LoadSampler, slowLog: Pick<SlowCommands, 'last'>): string {
+export function loadReportOf(
+  sampler: LoadSampler,
+  slowLog: Pick<SlowCommands, 'last'>,
+  usage: readonly UsageRow[],
+): string {
   const users = sampler.rows(({ user }) => [user.slice(0, NAME_CHARS_MAX)]);
   const report: LoadReport = {
     requests: sum(users, ({ requests }) => requests),
@@ -41,6 +48,7 @@ export function loadReportOf(sampler: LoadSampler, slowLog: Pick<SlowCommands, '
     commands: largestRows(sampler.rows(({ spec }) => [spec.name])),
     prefixes: largestRows(sampler.rows(prefixesOf)),
     keys: largestRows(sampler.keys()),
+    usage,
     senders: sendersIn(slowLog),
   };
   return JSON.stringify(report);

@@ -117,6 +117,9 @@ const FEATURE_SETTINGS = {
       min: 1,
       does: 'Milliseconds that middleware may take before it passes a command on, and again after the reply.',
     }),
+    'require-middleware': oneOf('auto', ['auto', 'yes', 'no'], {
+      does: 'With yes, a proxy without middleware serves nobody. The first proxy that has a `middleware` changes auto to yes for its cluster.',
+    }),
     'trust-scripts': yesNo(false, {
       does: 'Runs the scripts and functions whose calls cannot be checked, as those of restricted users at stock servers.',
     }),

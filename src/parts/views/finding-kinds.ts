@@ -20,7 +20,7 @@ export const FINDING_KINDS = {
   'disk-error': ['data node', 'It refuses writes, because it cannot store them.'],
   'disk-low': ['data node', 'Its disk is nearly full.'],
   'saves-fail': ['data node', 'Its last save or rewrite has failed.'],
-  'memory-low': ['data node', 'It uses 90 % of `maxmemory`, and can evict nothing.'],
+  'memory-low': ['data node', 'Keys that it cannot evict take 90 % of `maxmemory`.'],
   'memory-full': ['data node', 'It is at `maxmemory`, can evict nothing, and refuses writes.'],
   'compression-limited': [
     'data node',
@@ -47,6 +47,7 @@ export const FINDING_KINDS = {
     'It would stop, or need a person, if a certain zone failed. With only two zones, this is a note.',
   ],
   'no-slots': ['cluster', 'Some slots belong to no group.'],
+  'user-memory-low': ['cluster', 'A user that cannot evict has 90 % of its limit `memory`.'],
   'few-members': ['cluster', 'A group has fewer members than the shape asks for.'],
   'few-configs': ['cluster', 'Fewer config servers vote than it should have.'],
   'shape-unfinished': ['cluster', 'A change of the number of groups has not ended.'],
@@ -63,6 +64,7 @@ export const FINDING_KINDS = {
   'no-user': ['settings', 'All users are off.'],
   'proxy-down': ['proxy', 'It renews no lease.'],
   'no-proxy': ['proxy', 'None is at work.'],
+  'no-middleware': ['proxy', 'It has no middleware although `require-middleware` is `yes`, so it serves nobody.'],
   unreachable: ['proxy', 'It cannot use some data nodes. This can also be said of a config server.'],
   'login-refused': [
     'proxy',

@@ -52,6 +52,7 @@ export const CONTROL_WORDS = {
   'common list': command('COMMON LIST'),
   'common unset': command('COMMON UNSET'),
   'users list': command('USER LIST'),
+  'users usage': command('LOAD'),
   'users set': command('USER SET', 'force'),
   'users delete': command('USER DELETE'),
   'dualwrite show': command('DUALWRITE SHOW'),

@@ -2,6 +2,7 @@
  * `slotcache clients`: lists and closes the connections of applications, at all proxies and data nodes.
  */
 import { realTimers, within } from '../../base';
+import { hostIn } from '../../commands';
 import { closeClients, groupClients, listClients, readEntrances } from '../../operations/clients';
 import type { ClientList, ClientsContext, ConnectedClient } from '../../operations/clients';
 import { plainOf, type ConfigClient } from '../../operations/control/client';
@@ -105,13 +106,15 @@ function closedText(clients: readonly ConnectedClient[], table: string): string 
   const users = new Set(clients.map(({ user }) => user));
   // A name that is not UTF-8 cannot be typed, and a command with a similar name would create another user.
   const user = users.size === 1 && !clients[0].user.includes('\ufffd') ? clients[0].user : 'USER';
+  const [{ address, name }] = clients;
+  const isOneName = name !== '' && clients.every((each) => each.name === name);
+  const whom = isOneName ? `--deny-name=${shellWord(name)}` : `--deny-host ${hostIn(address)}`;
   const words = user.startsWith('-') ? `-- ${shellWord(user)}` : `${shellWord(user)} --`;
   return `closed ${countText(clients.length)}:
 ${table}
 
-Most clients connect again at once. To keep this one out, stop its program, or change its user, for all who share that.
-To refuse one command, such as with -keys:
-  slotcache users set ${words} -COMMAND
-To refuse new logins, run this, and then close the connections again:
-  slotcache users set ${words} off`;
+Most clients connect again at once. To keep out those of this ${isOneName ? 'name' : 'host'}, and no others of their user:
+  slotcache users set ${whom} ${words.replace(/ --$/, '')}
+To refuse one command to all who share that user, such as with -keys:
+  slotcache users set ${words} -COMMAND`;
 }

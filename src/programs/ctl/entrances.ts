@@ -5,6 +5,7 @@ import { Resolver } from 'node:dns/promises';
 import { isIP } from 'node:net';
 import { systemFile } from '../../base';
 import { addressText } from '../../net';
+import { shellWord } from '../../parts/documents';
 import type { TcpAddress } from './login';
 
 const LOOKUP_MS_MAX = 1000;
@@ -18,12 +19,14 @@ ${['nx', 'other', 'refused', 'timeout'].map((failure) => `  hold ${failure} 24d`
 
 /** The JSON has the names of the options of ioredis. */
 export function forSentinel(url: URL, sentinels: readonly TcpAddress[], name: string) {
-  const { password } = url;
-  const login = password === '' ? {} : { password, sentinelPassword: password };
+  const [username, password] = [url.username, url.password].map(decodeURIComponent);
+  const user = ['', 'default'].includes(username) ? null : { username, sentinelUsername: username };
+  const login = password === '' ? {} : { ...user, password, sentinelPassword: password };
   const text = [
     `CACHE_SENTINELS=${sentinels.map(addressText).join()}`,
     `CACHE_MASTER_NAME=${name}`,
-    ...(password === '' ? [] : [`CACHE_PASSWORD=${password}`]),
+    ...(user === null ? [] : [`CACHE_USER=${shellWord(username)}`]),
+    ...(password === '' ? [] : [`CACHE_PASSWORD=${shellWord(password)}`]),
     ...(url.protocol === 'rediss:' ? ['CACHE_TLS=yes'] : []),
   ].join('\n');
   return { value: { sentinels, name, ...login }, text };

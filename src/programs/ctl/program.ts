@@ -238,6 +238,8 @@ async function run(
       options,
     );
   }
+  if (verb.withAllArguments !== undefined && args.length === verb.syntax!.split(' ').length)
+    return verb.withAllArguments(adminContextOf(terminal, given), args, options);
   const common = options['standalone'] === undefined ? withMachineLogin(given) : given;
   return perform(terminal, verb, args, options, common).catch((error: unknown) => explainOutage(error, common));
 }

@@ -12,11 +12,13 @@ import { EXIT, Failure } from './failure';
 import { healthText } from './status/verbs';
 import { textOf } from './present';
 import { ratesOf, type Rates } from './rates';
+import { usageTableOf } from './usage';
 import { read, valuesOf, type Verb, type VerbContext } from './verb';
 
 const INTERVAL_SECONDS = 2;
 /** Of each table of the load, so many rows with the most requests and with the most written bytes are shown. */
 const ROWS_MAX = { requests: 3, writtenBytes: 1 };
+const USAGE_ROWS_MAX = 8;
 const SLOW_ROWS_MAX = 5;
 const TEXT_CHARS_MAX = 70;
 const TABLES = { users: 'user', clients: 'client', commands: 'command', prefixes: 'prefix', keys: 'hot key' } as const;
@@ -95,7 +97,14 @@ function viewText(groups: readonly Rates[], status: StatusReply, load: ClusterLo
       'saved-by-compression': cellText(each['saved-bytes'], 'bytes'),
       cpu: cellText(each['compression-cpu-share'], 'share'),
     }));
-  const ofLoad = load === null ? [] : [loadRowsOf(load), load.slow.slice(0, SLOW_ROWS_MAX).map(slowRowOf)];
+  const ofLoad =
+    load === null
+      ? []
+      : [
+          usageTableOf(load.usage.slice(0, USAGE_ROWS_MAX)),
+          loadRowsOf(load),
+          load.slow.slice(0, SLOW_ROWS_MAX).map(slowRowOf),
+        ];
   const lists = [compressing, ...ofLoad].filter(({ length }) => length > 0).map((rows) => textOf(rows));
   const missing = load?.missing.join(', ') ?? 'this cluster, until its config servers are upgraded';
   const notes = missing === '' ? [] : [`not counted: the clients of ${missing}`];

@@ -2,7 +2,7 @@
  * `slotcache url`: the URL for applications, on a machine of `slotcache node`.
  */
 import { createHash } from 'node:crypto';
-import { realTimers, shownWord, sleep, within } from '../../base';
+import { encodeUtf8, readSecretFile, realTimers, shownWord, sleep, within } from '../../base';
 import { addressOf, addressText } from '../../net';
 import { Caller } from '../../operations/control/caller';
 import { ConfigClient } from '../../operations/control/client';
@@ -29,7 +29,10 @@ const NO_DIRECT_PORT =
 
 /** The options of the verb. With `only`, all other passwords of the applications end. */
 export type Wishes = Readonly<
-  Partial<Record<'only' | 'force' | 'tls' | 'sentinel' | 'direct' | 'haproxy', boolean> & { zone: string }>
+  Partial<
+    Record<'only' | 'force' | 'tls' | 'sentinel' | 'direct' | 'haproxy', boolean> &
+      Record<'zone' | 'user' | 'userPasswordFile', string>
+  >
 >;
 type Shown = { readonly value: object; readonly text: string };
 
@@ -95,9 +98,27 @@ async function readUrl(
     (await control.read('NODE LIST')).every((row) => row.role !== 'master' || memberProblem(row) === null) &&
     (await control.read('PROXY LIST')).some((row) => row.id.split('/')[0] === own && row['lease-left-ms'] > 0);
   if (user === null || !isServing) return null;
-  const url = urlOf(login, user, wantsTls);
+  const url = withUser(urlOf(login, user, wantsTls), view, wishes, say);
   if (!haproxy && !sentinel && zone === undefined) return { value: { url }, text: url };
   return entranceOf(new URL(url), login, control, wishes, say);
+}
+
+/** The cluster has only the hash of a password. So that comes from a file, or a word stands in its place. */
+function withUser(url: string, { users }: ClusterView, wishes: Wishes, say: (line: string) => void): string {
+  const { user: name, userPasswordFile: file } = wishes;
+  if (name === undefined || (name === 'default' && file === undefined)) return url;
+  const user = users.map((line) => User.parse(line)).find((each) => each.name === encodeUtf8(name));
+  if (user?.isEnabled !== true)
+    throw new Failure(
+      EXIT.refused,
+      `the user ${shownWord(name)} ${user ? 'is off' : 'does not exist'}; see 'slotcache users'`,
+    );
+  const password = file === undefined ? 'PASSWORD' : readSecretFile(file, '--user-password-file');
+  if (file !== undefined && !user.accepts(encodeUtf8(password)))
+    throw new Failure(EXIT.refused, `${file} does not have a password of the user ${shownWord(name)}`);
+  if (file === undefined && wishes.haproxy !== true)
+    say('Put its password in place of PASSWORD, or give --user-password-file.');
+  return url.replace(/\/\/(?:.*@)?/, () => `//${encodeURIComponent(name)}:${encodeURIComponent(password)}@`);
 }
 
 async function entranceOf(

@@ -7,7 +7,7 @@ import type { ConfigClient, OperationContext } from '../../operations';
 import type { ControlVerb } from '../../platform/api';
 import type { HelpSection } from './help';
 import type { ConfigLogin } from './login';
-import type { AdminContext } from './platform/verb';
+import type { AdminContext, PlatformVerb } from './platform/verb';
 import type { Terminal } from './terminal';
 
 /** The options of a verb by their long names. Options that were not given are absent. */
@@ -41,6 +41,8 @@ export interface Verb extends Usage {
    * complete, with progress shown.
    */
   readonly kind: 'read' | 'change' | 'long';
+  /** If even its optional argument is given, the verb is one of the platform, whose first argument names a cluster. */
+  readonly withAllArguments?: PlatformVerb['run'];
   /** For a verb that does more than send its words and show the reply. */
   readonly steps?: (context: VerbContext, words: readonly string[], options: VerbOptions) => Promise<void>;
 }

@@ -6,9 +6,10 @@ import { historyLossOfGroups } from '../../parts/views';
 import { CLIENTS_VERB } from './clients';
 import { CONSOLE_VERB } from './console/verb';
 import { DATABASE_VERBS } from './database-verbs';
-import { DUMP_VERBS, fail } from './dump/verbs';
+import { DUMP_VERBS } from './dump/verbs';
 import { CHECK_VERB, STATUS_VERB } from './status/verbs';
 import { COMPRESSION_VERB, IMPORT_VERB, setMode, START_VERB, stopDualWrite, VERIFY_VERB } from './import/verbs';
+import { KEY_VERBS } from './key-verbs';
 import { LOCAL_VERBS } from './local-verbs';
 import { MACHINE_VERBS } from './machine-verbs';
 import { MOVE_VERBS } from './move-verbs';
@@ -35,26 +36,7 @@ export const VERBS: readonly Row[] = [
   TOP_VERB,
   CLIENTS_VERB,
   TENANTS_VERB,
-  {
-    name: 'keys',
-    description: 'the largest keys; on the platform also single keys',
-    daily: ['look', 'find the largest keys and prefixes: keys largest'],
-  },
-  {
-    kind: 'read',
-    name: 'keys largest',
-    description: 'the largest keys and prefixes of a cluster, from a snapshot of its replicas',
-    options: [
-      ['--top <count>', 'how many are listed (20; at most 1000)'],
-      ['--prefix <text>', 'only keys that begin so'],
-      [
-        '--server-password-file <file>',
-        'password of the data nodes, if it differs (env: CACHECTL_SERVER_PASSWORD_FILE)',
-      ],
-    ],
-    steps: async (context, _words, options) =>
-      (await import('./largest-keys')).showLargestKeys(context, options).catch(fail),
-  },
+  ...KEY_VERBS,
   read('events', '[count]', 'the last changes, newest first', {
     daily: ['look', 'what has changed lately'],
     options: [['--follow', 'show them oldest first, then new ones until interrupted']],
@@ -123,7 +105,11 @@ export const VERBS: readonly Row[] = [
   change('slots set-rules', '[rules...]', "replace the slot rules, such as 'bull:*:'; moves no data", {
     options: [FORCE, ['--exact', 'only the rules that end with {} cover keys with braces']],
   }),
-  { name: 'users', description: 'users of the proxies', daily: ['change', 'the logins of applications'] },
+  {
+    name: 'users',
+    description: 'the users of applications, their limits and their usage',
+    daily: ['change', 'logins and limits: users set shop --memory 2gb'],
+  },
   ...USER_VERBS,
   { name: 'common', description: 'settings and function libraries of all servers' },
   read('common list', '', 'the settings and function libraries that all servers and proxies get'),

@@ -1,6 +1,13 @@
 import { resolve } from 'node:path';
 import { fitClientsToOpenFiles } from '../../net';
-import { middlewareOf, ProxyNode, proxyMetrics, proxySettings, warmUpProxy } from '../../nodes/proxy';
+import {
+  demandServerLogin,
+  middlewareOf,
+  ProxyNode,
+  proxyMetrics,
+  proxySettings,
+  warmUpProxy,
+} from '../../nodes/proxy';
 import { chooseTransport, type Daemon } from './daemon';
 import { prepareForTraffic } from './first-traffic';
 import { inlineMore } from './node-flags';
@@ -34,6 +41,7 @@ export const proxyDaemon: Daemon<ProxyNode> = {
       const loaded = await loadUserModule(path);
       node.middleware = middlewareOf([loaded.default].flat(), `the default export of ${path}`);
       if ('login' in loaded) node.useLogin(loaded.login, `the export \`login\` of ${path}`);
+      else if (!values['admin-user']) demandServerLogin(settings);
     }
     node.workers.channel = workerLink;
     process.on('SIGQUIT', () => node.drain.begin());

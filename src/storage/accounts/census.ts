@@ -4,8 +4,8 @@
  * One pass serves all accounts that have asked before it began. It reads only their tables, if their prefixes have hash tags.
  * The ledger adds each change of a key that the pass has passed, so the result is that of the moment at which it ends.
  *
- * A large collection is read whole, in one step. An estimate from some elements can be twenty times too high, and the keys of a
- * tenant that is well within its limit would be evicted for it.
+ * A large collection is read whole, in one step. An estimate from some elements can be twenty times too high, and the keys of an
+ * account that is well within its limit would be evicted for it.
  */
 import { SLOT_COUNT } from '../../slots';
 import type { Database } from '../database';
@@ -20,6 +20,8 @@ export class Census {
   private counted: Account[] = [];
   /** Those of them that had `positions` when the pass began. */
   private listed: Account[] = [];
+  /** Those that are not complete, and of which the present step has found keys. */
+  private readonly risen = new Set<Account>();
   private readonly isWanted = new Uint8Array(SLOT_COUNT);
   /** The first position that is not read. */
   private database = 0;
@@ -41,6 +43,16 @@ export class Census {
     this.waiting.add(account);
   }
 
+  /** Takes an account out of the running pass, and out of the next one. */
+  drop(account: Account): void {
+    this.waiting.delete(account);
+    if (account.recount === null) return;
+    account.recount = null;
+    this.risen.delete(account);
+    this.counted = this.counted.filter((each) => each !== account);
+    this.listed = this.listed.filter((each) => each !== account);
+  }
+
   /** Whether the running pass is beyond the key that the database has looked up last. */
   hasPassed({ hash, index, slot }: Database): boolean {
     if (index !== this.database) return index < this.database;
@@ -57,7 +69,7 @@ export class Census {
     const tables = this.counted.map((account) => this.ledger.tableOf(account));
     this.isWanted.fill(Number(tables.includes(null)));
     for (const table of tables) if (table !== null) this.isWanted[table] = 1;
-    for (const account of this.counted) account.recount = new Totals();
+    for (const account of this.counted) account.recount = new Totals(account.bySlot !== null);
   }
 
   /** Continues the running pass. */
@@ -66,13 +78,17 @@ export class Census {
       const database = this.nextTable();
       if (database === null) return this.finish();
       this.readPage(database, isTimeUp);
-      if (isTimeUp()) return;
+      if (!isTimeUp()) continue;
+      // Otherwise a new account would have only what was written since it began, until the pass ends.
+      for (const account of this.risen) this.raise(account);
+      return this.risen.clear();
     }
   }
 
   cancel(): void {
     for (const account of this.counted) account.recount = null;
     this.counted = this.listed = [];
+    this.risen.clear();
   }
 
   /** Goes to the next table that has keys of interest, unless it stands in one. Returns its database, or null at the end. */
@@ -111,14 +127,23 @@ export class Census {
 
   private count(database: Database, hash: number, record: Address): void {
     const { keyspace, ledger } = this;
-    const account = ledger.accountOf(record);
-    if (account === null || account.recount === null) return;
-    const { recount } = account;
-    recount.add(1, ledger.usageOf(database, record, Infinity), keyspace.isTableHidden(database, this.slot));
-    account.positions?.add(database.index, this.slot, hash);
-    if (account.isComplete || recount.bytes <= account.bytes) return;
-    account.set(recount);
-    account.changedIn = ledger.round;
+    const slot = keyspace.placement.slotOfTable(database.index, this.slot);
+    const count = ledger.findAccounts(record);
+    let bytes = 0;
+    for (let i = 0; i < count; i++) {
+      const account = ledger.accounts.found[i];
+      if (account.recount === null) continue;
+      bytes ||= ledger.usageOf(database, record, Infinity);
+      account.recount.add(1, bytes, slot, keyspace.isHidden(slot));
+      account.positions?.add(database.index, this.slot, hash);
+      if (!account.isComplete) this.risen.add(account);
+    }
+  }
+
+  private raise(account: Account): void {
+    if (account.recount!.bytes <= account.bytes) return;
+    account.set(account.recount);
+    account.changedIn = this.ledger.round;
   }
 
   private finish(): void {
@@ -127,6 +152,8 @@ export class Census {
       if (keys !== account.keys || bytes !== account.bytes) account.changedIn = this.ledger.round;
       account.set(account.recount!);
       account.isComplete = true;
+      account.onCounted?.();
+      account.onCounted = null;
     }
     for (const account of this.listed) account.isListed = true;
     this.cancel();

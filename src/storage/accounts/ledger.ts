@@ -1,9 +1,9 @@
 /**
- * Ledger: keeps the totals of accounts up to date while keys change. A keyspace has one only if it has tenants.
+ * Ledger: keeps the totals of accounts up to date while keys change. A keyspace has one only if somebody has keys of their own.
  *
  * The database reports each record that it links or unlinks, so strings and packed collections are counted exactly as
- * MEMORY USAGE counts them. A large collection allocates in too many places for that. So when one is touched, its account
- * becomes the *open* one, and gets the growth of the arena that records do not explain, until `settle` is called. That must
+ * MEMORY USAGE counts them. A large collection allocates in too many places for that. So when one is touched, its accounts
+ * are *open*, and get the growth of the arena that records do not explain, until `settle` is called. That must
  * happen before and after each command, and after other work that changes keys.
  *
  * A compressed value or part counts with its plain size. Its stored size depends on the node, the moment and the values of others.
@@ -17,12 +17,13 @@ import type { Keyspace } from '../keyspace';
 import { memoryUsage, plainMemoryUsage, TABLE_ENTRY_BYTES } from '../memory-usage';
 import { blockBytes, type Address } from '../memory/arena';
 import type { ReclaimJob } from '../memory/reclaimer';
-import { Accounts, Totals, type Account } from './account';
+import type { Account } from './account';
+import { Accounts } from './accounts';
 import { Census } from './census';
 
 /** A HyperLogLog grows to 12 KiB in the middle of a command, which must not be interrupted. */
 const UNCHECKED_BYTES_MAX = 16 * KIB;
-const NOTHING = new Totals();
+const MOVED_SAMPLES = 64;
 
 export class Ledger {
   readonly accounts: Accounts;
@@ -32,10 +33,12 @@ export class Ledger {
   /** False if keys of served slots may count as hidden. That lasts until no hidden slot has keys. */
   isExact = true;
 
-  private open: Account | null = null;
-  /** Whether the census has passed the key that has opened the account, and whether its slot is hidden. */
+  /** So many accounts at the start of `open` are open. */
+  private openCount = 0;
+  private readonly open: Account[] = [];
+  /** The slot of the key that has opened them, and whether the census has passed that key. */
+  private openSlot = 0;
   private isOpenCounted = false;
-  private isOpenHidden = false;
   /** What the arena would use if no large collection had changed since `settle`. */
   private explainedBytes = 0;
   private readonly key = new Bytes();
@@ -55,8 +58,15 @@ export class Ledger {
     return tagged && this.keyspace.slots.of(tagged, 0, tagged.length);
   }
 
-  accountOf(record: Address): Account | null {
-    return this.accounts.of(this.keyspace.records.key(record, this.key));
+  /** Returns the number of its accounts, which are then in `accounts.found`. */
+  findAccounts(record: Address): number {
+    return this.accounts.find(this.keyspace.records.key(record, this.key));
+  }
+
+  isOf(account: Account, record: Address): boolean {
+    const count = this.findAccounts(record);
+    for (let i = 0; i < count; i++) if (this.accounts.found[i] === account) return true;
+    return false;
   }
 
   /** The bytes with which a key counts. At most `samples` elements of a large collection are read. */
@@ -85,16 +95,17 @@ export class Ledger {
   }
 
   settle(): void {
-    if (this.open !== null) this.charge(this.open, 0, this.unsettledBytes, this.isOpenCounted, this.isOpenHidden);
-    this.open = null;
+    for (let i = 0; i < this.openCount; i++)
+      this.charge(this.open[i], 0, this.unsettledBytes, this.openSlot, this.isOpenCounted);
+    this.openCount = 0;
     this.explainedBytes = this.arenaBytes;
   }
 
   // ── reports of a database, about the key that it has looked up last ──────────────────────────────────────────
 
   added(database: Database, record: Address): void {
-    const account = this.noteRecord(database, record, 1, this.bytesOf(record), this.savedBytesOf(record));
-    account?.positions?.add(database.index, database.slot, database.hash);
+    const count = this.noteRecord(database, record, 1, this.bytesOf(record), this.savedBytesOf(record));
+    for (let i = 0; i < count; i++) this.accounts.found[i].positions?.add(database.index, database.slot, database.hash);
     this.changing(database, record);
   }
 
@@ -111,37 +122,67 @@ export class Ledger {
 
   /** The record must still exist. */
   removed(database: Database, record: Address): void {
-    if (this.open !== null) this.settle();
-    const account = this.noteRecord(database, record, -1, -this.bytesOf(record), -this.savedBytesOf(record));
-    account?.positions?.remove(database.index, database.slot, database.hash);
-    // A census takes average sizes for the tables of collections, so a small rest may be left.
-    if (account?.hasKeys === false && account.isComplete && account.bytes + account.hiddenBytes !== 0)
-      account.set(NOTHING);
+    if (this.openCount > 0) this.settle();
+    const count = this.noteRecord(database, record, -1, -this.bytesOf(record), -this.savedBytesOf(record));
+    for (let i = 0; i < count; i++) {
+      const account = this.accounts.found[i];
+      account.positions?.remove(database.index, database.slot, database.hash);
+      // A census takes average sizes for the tables of collections, so a small rest may be left.
+      if (!account.hasKeys && account.isComplete && account.bytes + account.hiddenBytes !== 0) account.set(null);
+    }
+  }
+
+  /**
+   * The bytes that a large value takes along if it gets this key. An estimate is enough while they stay in the same accounts,
+   * because then it only divides them among the slots.
+   */
+  movedBytesOf(source: Database, record: Address, key: Bytes): number {
+    const { accounts, keyspace } = this;
+    if (!keyspace.records.hasRoot(record) || source.index === INTERNAL_DATABASE) return 0;
+    const count = this.findAccounts(record);
+    const before = accounts.found.slice(0, count);
+    const isSame = accounts.find(key) === count && before.every((account, i) => account === accounts.found[i]);
+    const bytes = this.usageOf(source, record, isSame ? MOVED_SAMPLES : Infinity);
+    return bytes - this.bytesOf(record) - TABLE_ENTRY_BYTES;
+  }
+
+  /** The key of this record has got such bytes, or has lost them if they are negative. */
+  moved(database: Database, record: Address, bytes: number): void {
+    if (bytes !== 0) this.noteRecord(database, record, 0, 0, bytes);
   }
 
   changing(database: Database, record: Address): void {
     if (!this.keyspace.records.hasRoot(record) || database.index === INTERNAL_DATABASE) return;
-    const account = this.accountOf(record);
-    if (this.open !== null && this.open !== account) this.settle();
-    this.open = account;
+    const { open } = this;
+    const { found } = this.accounts;
+    const count = this.findAccounts(record);
+    const slot = this.slotOf(database);
+    let isSame = count === this.openCount && slot === this.openSlot;
+    for (let i = 0; isSame && i < count; i++) isSame = open[i] === found[i];
+    if (this.openCount > 0 && !isSame) this.settle();
+    for (let i = 0; i < count; i++) open[i] = found[i];
+    this.openCount = count;
+    this.openSlot = slot;
     this.isOpenCounted = this.census.hasPassed(database);
-    this.isOpenHidden = this.keyspace.isTableHidden(database, database.slot);
   }
 
   /**
-   * Returns a job that frees the value of the open account, and subtracts what it frees.
+   * Returns a job that frees the value of the open accounts, and subtracts what it frees.
    * @param retainedBytes of a value that waits for a snapshot. They are subtracted now, or eviction would gain nothing.
    */
   crediting(job: ReclaimJob, retainedBytes: number): ReclaimJob {
-    const { isOpenCounted, isOpenHidden, open } = this;
-    if (open === null) return job;
-    const { generation } = open;
-    // A census that has counted the value must lose it too, also after its result has become the totals.
-    const recount = isOpenCounted ? open.recount : null;
+    const { isOpenCounted, keyspace, openSlot } = this;
     const isPending = retainedBytes === 0;
+    // A census that has counted the value must lose it too, also after its result has become the totals.
+    const debtors = this.open
+      .slice(0, this.openCount)
+      .map((account) => ({ account, generation: account.generation, recount: isOpenCounted ? account.recount : null }));
+    if (debtors.length === 0) return job;
     let advanceBytes = retainedBytes;
-    this.charge(open, 0, -advanceBytes, isOpenCounted, isOpenHidden);
-    if (isPending) open.pendingFrees++;
+    for (const { account } of debtors) {
+      this.charge(account, 0, -advanceBytes, openSlot, isOpenCounted);
+      if (isPending) account.pendingFrees++;
+    }
     return (isTimeUp) => {
       const before = this.arenaBytes;
       const isDone = job(isTimeUp);
@@ -149,15 +190,17 @@ export class Ledger {
       const coveredBytes = isDone ? advanceBytes : Math.min(advanceBytes, freedBytes);
       advanceBytes -= coveredBytes;
       this.explainedBytes -= freedBytes;
-      recount?.add(0, coveredBytes - freedBytes, isOpenHidden);
-      if (open.generation === generation || (recount !== null && open.source === recount))
-        this.charge(open, 0, coveredBytes - freedBytes, false, isOpenHidden);
-      if (isDone && isPending) open.pendingFrees = Math.max(0, open.pendingFrees - 1);
+      for (const { account, generation, recount } of debtors) {
+        recount?.add(0, coveredBytes - freedBytes, openSlot, keyspace.isHidden(openSlot));
+        if (account.generation === generation || (recount !== null && account.source === recount))
+          this.charge(account, 0, coveredBytes - freedBytes, openSlot, false);
+        if (isDone && isPending) account.pendingFrees = Math.max(0, account.pendingFrees - 1);
+      }
       return isDone;
     };
   }
 
-  /** Must be called when other slots are hidden. No account knows its bytes by slot, so all of them are hidden or revealed. */
+  /** Must be called when other slots are hidden. An account that does not know its bytes by slot hides or reveals all of them. */
   hiddenChanged(before: Uint8Array | null): void {
     const { keyspace } = this;
     const hidden = new Set<number>();
@@ -176,26 +219,36 @@ export class Ledger {
       const table = this.tableOf(account);
       const mayBeIn = (tables: Set<number>): boolean => (table === null ? tables.size > 0 : tables.has(table));
       for (const totals of [account, recount]) {
-        if (mayBeIn(newlyHidden)) totals?.hideAll();
+        if (account.bySlot !== null) totals?.hide(keyspace.hidden);
+        else if (mayBeIn(newlyHidden)) totals?.hideAll();
         else if (!mayBeIn(hidden)) totals?.revealAll();
       }
       if (account.bytes !== bytes || account.keys !== keys) account.changedIn = this.round;
-      if (account.bytes > account.watchedBytes) account.nearsLimit();
+      account.checkRange();
     }
   }
 
-  /** A database has lost all its keys, or has got others. Too low a count does no harm meanwhile, but too high a one would. */
+  /** A database has lost all its keys, or has got others. */
   contentsReplaced(): void {
-    this.open = null;
+    this.openCount = 0;
     this.census.cancel();
-    for (const account of this.accounts.all) {
-      account.set(NOTHING);
-      account.pendingFrees = 0;
-      account.isComplete = account.isListed = false;
-      account.positions = null;
-      account.changedIn = this.round;
-      this.census.request(account);
-    }
+    for (const account of this.accounts.all) this.countAnew(account);
+  }
+
+  /** The account may have lost keys. Too low a count does no harm meanwhile, but too high a one would. */
+  countAnew(account: Account): void {
+    account.set(null);
+    account.pendingFrees = 0;
+    account.isComplete = account.isListed = false;
+    account.positions = null;
+    account.changedIn = this.round;
+    this.census.drop(account);
+    this.census.request(account);
+  }
+
+  /** The slot of the key that the database has looked up last. */
+  private slotOf({ index, slot }: Database): number {
+    return this.keyspace.placement.slotOfTable(index, slot);
   }
 
   private get arenaBytes(): number {
@@ -207,31 +260,23 @@ export class Ledger {
     return blockBytes(this.keyspace.records.sizeOf(record));
   }
 
-  private noteRecord(
-    database: Database,
-    record: Address,
-    keys: number,
-    bytes: number,
-    savedBytes: number,
-  ): Account | null {
+  /** Returns the number of its accounts, which are then in `accounts.found`. */
+  private noteRecord(database: Database, record: Address, keys: number, bytes: number, savedBytes: number): number {
+    const countedBytes = bytes + savedBytes + keys * TABLE_ENTRY_BYTES;
     this.explainedBytes += bytes;
-    const account = database.index === INTERNAL_DATABASE ? null : this.accountOf(record);
-    if (account === null) return null;
-    const isHidden = this.keyspace.isTableHidden(database, database.slot);
-    this.charge(
-      account,
-      keys,
-      bytes + savedBytes + keys * TABLE_ENTRY_BYTES,
-      this.census.hasPassed(database),
-      isHidden,
-    );
-    return account;
+    if (database.index === INTERNAL_DATABASE || (keys === 0 && countedBytes === 0)) return 0;
+    const count = this.findAccounts(record);
+    const slot = this.slotOf(database);
+    const isCounted = this.census.hasPassed(database);
+    for (let i = 0; i < count; i++) this.charge(this.accounts.found[i], keys, countedBytes, slot, isCounted);
+    return count;
   }
 
-  private charge(account: Account, keys: number, bytes: number, isCounted: boolean, isHidden: boolean): void {
-    account.add(keys, bytes, isHidden);
+  private charge(account: Account, keys: number, bytes: number, slot: number, isCounted: boolean): void {
+    const isHidden = this.keyspace.isHidden(slot);
+    account.add(keys, bytes, slot, isHidden);
     account.changedIn = this.round;
-    if (account.bytes > account.watchedBytes) account.nearsLimit();
-    if (isCounted) account.recount?.add(keys, bytes, isHidden);
+    account.checkRange();
+    if (isCounted) account.recount?.add(keys, bytes, slot, isHidden);
   }
 }

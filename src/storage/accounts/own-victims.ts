@@ -4,7 +4,9 @@
  * The samples are random keys of the account's table, or of all tables. If those belong to others too often, the account gets
  * a set of its positions. So only accounts that are both rare and full pay memory for one.
  */
+import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
+import type { Address } from '../memory/arena';
 import type { Score } from '../tables/key-sampler';
 import { Candidate } from '../victims/candidate';
 import { PositionSet } from '../victims/position-set';
@@ -15,29 +17,27 @@ const RARE_SHARE = 1 / 8;
 /** Under a volatile policy, few keys of an account may be evicted, or none. */
 const TRIES_PER_SAMPLE = 64;
 
+export type KeyTest = (record: Address) => boolean;
+
 export class OwnVictims {
   private readonly sample: Candidate;
 
   /** @param victim is set to the result */
   constructor(
     private readonly keyspace: Keyspace,
-    private readonly victim: Candidate,
+    readonly victim: Candidate,
     private readonly score: Score,
   ) {
     this.sample = new Candidate(keyspace, victim.isVolatile);
   }
 
-  /**
-   * Returns false if it has found none.
-   * @param isUrgent a set is used although it has only the newest keys so far
-   */
-  find(account: Account, samples: number, isUrgent: boolean): boolean {
-    const { keyspace, sample, victim } = this;
+  /** Gives the account a set if it needs one, and takes one away that it needs no more. Returns the number of keys to draw from. */
+  static prepare(keyspace: Keyspace, account: Account): number {
     const ledger = keyspace.ledger!;
     const table = ledger.tableOf(account);
+    const databases = keyspace.usedDatabases();
     let total = 0;
-    for (const { keys, size } of keyspace.usedDatabases()) total += table === null ? size : keys.count(table);
-    if (total === 0) return false;
+    for (let i = 0; i < databases.length; i++) total += countIn(databases[i], table);
     if (account.keys > 2 * RARE_SHARE * total) {
       account.positions = null;
       account.isListed = false;
@@ -46,13 +46,26 @@ export class OwnVictims {
       account.isListed = false;
       ledger.census.request(account);
     }
+    return total;
+  }
+
+  /**
+   * Returns false if it has found none.
+   * @param isUrgent a set is used although it has only the newest keys so far
+   */
+  find(account: Account, samples: number, isUrgent: boolean, mayGo: KeyTest): boolean {
+    const { keyspace, sample, victim } = this;
+    const ledger = keyspace.ledger!;
+    const table = ledger.tableOf(account);
+    const total = OwnVictims.prepare(keyspace, account);
+    if (total === 0) return false;
     const { positions } = account;
     if (positions !== null && !account.isListed && !isUrgent) return false;
     let best = -Infinity;
     for (let tries = samples * TRIES_PER_SAMPLE, missing = samples; tries > 0 && missing > 0; tries--) {
       const isFound = positions === null ? this.draw(table, total) : positions.advance(sample, 1);
-      // A key of another tenant may have the same hash.
-      if (!isFound || ledger.accountOf(sample.record) !== account) continue;
+      // A key of another account may have the same hash.
+      if (!isFound || !ledger.isOf(account, sample.record) || !mayGo(sample.record)) continue;
       missing--;
       const score = sample.hasExpired(sample.record) ? Infinity : this.score(keyspace, sample.record);
       if (score <= best) continue;
@@ -66,8 +79,10 @@ export class OwnVictims {
   private draw(table: number | null, total: number): boolean {
     const { keyspace, sample } = this;
     let rank = keyspace.random.below(total);
-    for (const database of keyspace.usedDatabases()) {
-      const count = table === null ? database.size : database.keys.count(table);
+    const databases = keyspace.usedDatabases();
+    for (let i = 0; i < databases.length; i++) {
+      const database = databases[i];
+      const count = countIn(database, table);
       if (rank < count) {
         const slot = table ?? database.keys.slotOfRank(rank);
         sample.set(database, slot, 0, database.keys.random(slot, keyspace.random));
@@ -77,4 +92,8 @@ export class OwnVictims {
     }
     return false;
   }
+}
+
+function countIn({ keys, size }: Database, table: number | null): number {
+  return table === null ? size : keys.count(table);
 }

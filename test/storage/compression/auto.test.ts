@@ -205,7 +205,7 @@ test.each([true, false])('it compresses only if its replica has the same codec: 
 test.each<[string, (parts: ReturnType<typeof start>) => unknown, obstacle: string | undefined]>([
   ['a user', ({ say }) => say('ACL SETUSER panel on >example ~panel:* +@all'), undefined],
   ['a user of the same keys', ({ say }) => say('ACL SETUSER app on >example ~*new* +@all'), undefined],
-  ['a tenant', ({ node }) => node.ensureQuotas().count('ada:'), undefined],
+  ['a tenant', ({ node }) => node.ensureQuotas().tenants.count('ada:'), undefined],
   ['a Redis replica', ({ node }) => node.replication.feeds.all.push({ knowsCodec: false } as ReplicaFeed), 'replica'],
   [
     'a full disk',
@@ -236,7 +236,7 @@ test('users and tenants share no dictionary, unless they share their keys', () =
   const { fill, node, pass, say, values } = start({ maxmemory: '8mb', 'value-compression': 'yes' });
   for (const rules of ['ada ~ada:*', 'bob ~bob:* ~*:public:*', 'eve ~bob:*', 'viewer ~x:* %R~*'])
     say(`ACL SETUSER ${rules} on`);
-  node.ensureQuotas().count('team:');
+  node.ensureQuotas().tenants.count('team:');
   const prefixes = ['ada:', 'bob:', 'ada:public:', 'team:', 'x:', 'y:', 'bob:more:'];
   for (const prefix of prefixes) fill(200, documentOf, prefix);
   pass(5);

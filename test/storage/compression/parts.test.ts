@@ -102,7 +102,7 @@ describe.each(Object.entries(KINDS))('%s', (_, kind) => {
     const [plain, compressing] = ['no', 'yes'].map((mode) => {
       const { keyspace, pass, say, server } = start({ 'value-compression': mode, maxmemory: '64mb' });
       const quotas = server.node.ensureQuotas();
-      quotas.count('k');
+      quotas.tenants.count('k');
       quotas.run(() => false, true);
       const [account] = keyspace.ledger!.accounts.all;
       for (let i = 0, bytes = 0; bytes < MIB; bytes += kind(i++)[1].length) say(...kind(i));

@@ -1,13 +1,15 @@
 /**
  * The commands for rules that all proxies apply: slot rules and users. commands.ts adds them to its table.
  */
-import { User } from '../../../parts/acl';
+import { limitsKeys, rulesOfLimits, User } from '../../../parts/acl';
 import { decodeUtf8, encodeUtf8 } from '../../../base';
 import { CONTENT_BYTES_MAX } from '../../../parts/peers';
-import type { ClusterView } from '../../../slots';
+import type { ClusterStatus } from './cluster-status';
 import type { Declaration } from './commands';
 import { error, printable, propose, value, type ConfigReply } from './config-reply';
+import { refusalBeforeUpgrade } from './upgrades';
 import { whyRulesStay } from '../state/cluster-clients';
+import type { ConfigState } from '../state/state';
 import { userLineOf } from '../state/state-changes';
 
 /** Each view carries all users. */
@@ -43,7 +45,7 @@ export const PROXY_RULE_COMMANDS: Readonly<Record<string, Declaration>> = {
   'USER SET': {
     usage: 'name [rule ...]',
     does: 'Creates or changes a user of the proxies, with the rules of ACL SETUSER.',
-    run: ({ args, state }) => setUser(state.view, args.map(encodeUtf8)),
+    run: ({ args, state, status }) => setUser(state, status, args.map(encodeUtf8)),
   },
   'USER DELETE': {
     usage: 'name',
@@ -56,7 +58,8 @@ export const PROXY_RULE_COMMANDS: Readonly<Record<string, Declaration>> = {
 };
 
 /** The rules are applied here and not by the state machine, because their meaning depends on the version. */
-function setUser(view: ClusterView, [name, ...rules]: readonly string[]): ConfigReply {
+function setUser(state: ConfigState, status: ClusterStatus, [name, ...rules]: readonly string[]): ConfigReply {
+  const { view } = state;
   if (!User.isValidName(name)) return error('ERR a user needs a name without spaces');
   const before = userLineOf(view, name);
   const user = before === '' ? firstStateOf(name, rules) : User.parse(before);
@@ -66,6 +69,8 @@ function setUser(view: ClusterView, [name, ...rules]: readonly string[]): Config
     return error(
       `ERR rule '${printable(refused.rule.replace(/([<>]).*/s, '$1***'))}': ${refused.reason ?? 'Unmatched parenthesis'}`,
     );
+  const obstacle = rules.some((rule) => /^[a-z-]+=/i.test(rule)) ? obstacleToLimits(state, status, user) : null;
+  if (obstacle !== null) return error(obstacle);
   const after = String(user);
   if (after.length > USER_CHARS_MAX) return error('ERR the rules of this user are too long');
   const growth = forwardedBytesOf([after]) - forwardedBytesOf([before]);
@@ -76,6 +81,15 @@ function setUser(view: ClusterView, [name, ...rules]: readonly string[]): Config
   )
     return error(`ERR the rules of all users together may have ${CONTENT_BYTES_MAX} bytes as JSON`);
   return propose({ does: 'set-user', name, before, after });
+}
+
+function obstacleToLimits(state: ConfigState, status: ClusterStatus, { limits, ownPatterns }: User): string | null {
+  const stock = state.view.groups.find(({ engine, members }) => engine !== 'slotcache' && members.length > 0);
+  if (limitsKeys(limits) && stock !== undefined)
+    return `REFUSED memory and when-full need cache-servers, and group ${stock.id} has Redis or Valkey`;
+  if (limitsKeys(limits) && ownPatterns.length === 0)
+    return 'REFUSED this user may write no keys, so it has none to limit; give it a pattern such as ~shop:* and commands';
+  return rulesOfLimits(limits).length === 0 ? null : refusalBeforeUpgrade('a user can have limits', state, status);
 }
 
 /**

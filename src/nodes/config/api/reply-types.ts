@@ -76,6 +76,8 @@ export type NodeListRow = MemberRow &
     'used-bytes'?: number | null;
     /** What the data would take if the node had to compress them; it is missing if that is unknown. */
     'compressed-bytes'?: number;
+    /** The part of `used-bytes` that the caches of openCache have. */
+    'cache-bytes'?: number;
     'max-bytes'?: number | null;
     evicts?: 'yes';
     clock?: 'wrong';

@@ -5,6 +5,7 @@ import { COMMON_KINDS } from '../../../slots';
 import { storedValueOf, whyNotKept } from '../../../parts/settings';
 import type { Declaration } from '../api/commands';
 import { error, operate, printable, propose, refusalText, value, type ConfigReply } from '../api/config-reply';
+import { refusalBeforeUpgrade } from '../api/upgrades';
 import type { ConfigState } from '../state/state';
 import { changesNothing, PROXY_SETTING, type SetCommon } from './changes';
 import { describeDaemons } from './daemons';
@@ -26,7 +27,9 @@ export const COMMON_COMMANDS: Readonly<Record<string, Declaration>> = {
   'COMMON SET': {
     usage: 'setting|library|proxy-setting name content [NEW] [REPLACES version] [CLUSTER id]',
     does: 'Keeps a value for all servers or proxies, if the name belongs to the cluster. The value is not checked. NEW: only if that name is not kept yet. REPLACES: only if the entry is no newer than this. CLUSTER: only in this cluster.',
-    run({ args: [kind, name, content], options, state }) {
+    run({ args: [kind, name, content], options, state, status }) {
+      const early = name === 'require-middleware' ? refusalBeforeUpgrade(`${name} can be set`, state, status) : null;
+      if (early !== null) return error(early);
       if ((options.get('CLUSTER') ?? state.clusterId) !== state.clusterId)
         return error('ERR these config servers belong to another cluster');
       const replaces = options.has('NEW') ? '0' : options.get('REPLACES');

@@ -9,7 +9,7 @@ import type { MoveContext, Question } from '../moves/context';
 
 const ANSWER_MS_MAX = 2000;
 const INFO_LINES =
-  /^(?:(?:run_id|aof_enabled|used_memory(?:_dataset)?|maxmemory|number_of_libraries|module|slotcache_(?:version|write_quorum|module_types|memory_limit|compression(?:_saved_bytes(?:_max)?)?)|db\d+):.*|cmdstat_[\w.]+:calls=\d+)/gm;
+  /^(?:(?:run_id|aof_enabled|used_memory(?:_dataset)?|maxmemory|number_of_libraries|module|slotcache_(?:version|write_quorum|module_types|memory_limit|willing_bytes|compression(?:_saved_bytes(?:_max)?)?)|db\d+):.*|cmdstat_[\w.]+:calls=\d+)/gm;
 
 /** The settings of a config server that say how nodes log in. */
 export interface Logins {

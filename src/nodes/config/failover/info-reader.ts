@@ -99,13 +99,18 @@ export interface NodeInfo {
   readonly isMemoryShort?: boolean;
   /** The files with data that it has given up: how many, their size, and the path of the newest. */
   readonly setAside?: { readonly count: number; readonly bytes: number; readonly path: string };
-  /** `maxBytes` is 0 without a limit. `hasVictims`: there are keys that its policy may evict. */
+  /** `maxBytes` is 0 without a limit. */
   readonly memory: {
     readonly usedBytes: number;
     readonly maxBytes: number;
     readonly evicts: boolean;
-    readonly hasVictims?: boolean;
+    /** What eviction can win. It is known only while the node is nearly full, and else is all or nothing. */
+    readonly evictableBytes?: number;
+    /** What the caches of openCache have. They give way to a move too. */
+    readonly cacheBytes?: number;
   };
+  /** The users that are near their limits and cannot evict, each with its share of that limit. */
+  readonly fullUsers?: readonly (readonly [name: string, share: number])[];
   /** How far its load, its full synchronisation and its own snapshot are. A number is 0 if it is unknown. */
   readonly work?: Readonly<
     Record<'loadedBytes' | 'loadBytes' | 'receivedBytes' | 'snapshotBytes' | 'checkedBytes' | 'savedShare', number>
@@ -152,12 +157,6 @@ export function readInfo(text: string): NodeInfo | null {
     }),
     ...filesOf(word),
   };
-  // A cache-server counts only its data against maxmemory, and not the heap of V8.
-  const usedField = word('slotcache_duty') === '' ? 'used_memory' : 'used_memory_dataset';
-  const evicts = word('maxmemory_policy') !== 'noeviction';
-  const evictsAnyKey = word('maxmemory_policy').startsWith('allkeys-');
-  const hasVictims = evictsAnyKey || (evicts && /^db\d+:keys=\d+,expires=[1-9]/m.test(text));
-  const memory = { usedBytes: number(usedField, 0), maxBytes: number('maxmemory', 0), evicts, hasVictims };
   const renewedMsAgo = number('slotcache_renewed_ms_ago', 0);
   return {
     report,
@@ -181,12 +180,43 @@ export function readInfo(text: string): NodeInfo | null {
     lacksQuorum: word('slotcache_lacks_quorum') === '1',
     isStopping: word('slotcache_stopping') === '1',
     replicaLags: isReplica || !fields.has('connected_slaves') ? null : replicaLagsOf(text),
-    evictsAnyKey,
-    memory,
+    ...memoryOf(fields, text),
     work: workOf((name) => number(name, 0)),
     ...historyOf(fields),
     ...faultsOf(word),
     ...settingsOf(word, fields.get('slotcache_announcement')),
+  };
+}
+
+function memoryOf(
+  fields: ReadonlyMap<string, string>,
+  text: string,
+): Pick<NodeInfo, 'evictsAnyKey' | 'fullUsers' | 'memory'> {
+  const number = (name: string, otherwise: number): number => wholeNumber(fields.get(name) ?? '', otherwise);
+  const policy = fields.get('maxmemory_policy') ?? '';
+  // A cache-server counts only its data against maxmemory, and not the heap of V8.
+  const usedBytes = number(fields.get('slotcache_duty') ? 'used_memory_dataset' : 'used_memory', 0);
+  const evicts = policy !== 'noeviction';
+  const evictsAnyKey = policy.startsWith('allkeys-');
+  const hasVictims = evictsAnyKey || (evicts && /^db\d+:keys=\d+,expires=[1-9]/m.test(text));
+  const evictableBytes = number(
+    'slotcache_evictable_bytes',
+    hasVictims ? usedBytes : number('slotcache_willing_bytes', 0),
+  );
+  const fullUsers = Array.from(
+    new URLSearchParams(fields.get('slotcache_full_users')),
+    ([name, share]) => [name, Number(share)] as const,
+  );
+  return {
+    evictsAnyKey,
+    memory: {
+      usedBytes,
+      maxBytes: number('maxmemory', 0),
+      evicts,
+      evictableBytes,
+      cacheBytes: number('slotcache_cache_bytes', 0),
+    },
+    ...(fullUsers.length > 0 && { fullUsers }),
   };
 }
 

@@ -383,6 +383,7 @@ export class Monitor implements ControlPart {
       link: report === undefined || report.role === 'master' ? '' : link,
       'used-bytes': fresh?.memory.usedBytes ?? null,
       ...(fresh?.compression?.density != null && { 'compressed-bytes': compressedBytesOf(fresh) }),
+      ...(fresh?.memory.cacheBytes && { 'cache-bytes': fresh.memory.cacheBytes }),
       'max-bytes': fresh?.memory.maxBytes ?? null,
       ...(fresh?.evictsAnyKey === true && { evicts: 'yes' }),
       priority: report?.priority ?? -1,

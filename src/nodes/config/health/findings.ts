@@ -17,7 +17,7 @@ import type { ConfigState } from '../state/state';
 import { ALL_GROUPS } from '../state/state-parts';
 import { about, certificateFinding, CLUSTER, isTrial, type Subject } from './finding';
 import { withMachines } from './machine-findings';
-import { couldTakeOver, memberFindings } from './member-findings';
+import { couldTakeOver, memberFindings, userFindings } from './member-findings';
 import { SILENT_MS_MAX } from './reports';
 import { wantedFindings } from './wanted-findings';
 import { zoneFindings } from './zone-findings';
@@ -33,6 +33,7 @@ export function findingsOf(state: ConfigState, status: ClusterStatus): Finding[]
   const all = [
     ...state.view.groups.flatMap((group) => [...groupFindings(state, status, group)]),
     ...clusterFindings(state, status),
+    ...userFindings(state, status),
     ...proxyFindings(state, status),
     ...configFindings(state, status),
     ...clockFindings(state, status),
@@ -153,6 +154,12 @@ function* proxyFindings(state: ConfigState, status: ClusterStatus): Iterable<Fin
       const { cause, remedy } = diagnoseAny(faults[0].reason, DATA_NODE_LOGIN);
       yield critical('unreachable', `It cannot use ${nodesText(faults)}: ${cause}.`, remedy);
     }
+    if (report.lacksMiddleware === true)
+      yield critical(
+        'no-middleware',
+        'It lacks the middleware that the proxies of this cluster must have, so it serves nobody.',
+        "Restart it with the setting middleware, which on a machine is '--proxy middleware FILE'. If no proxy needs middleware any more, run 'slotcache settings set require-middleware no'.",
+      );
     if (report.certificateEnd !== '') yield certificateFinding(subject, report.certificateEnd);
     if (report.refusal !== '')
       yield warning(

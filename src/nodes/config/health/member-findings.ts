@@ -2,18 +2,18 @@
  * The findings about one data node, from what the monitor has observed. Redis and Valkey get all that their INFO permits.
  */
 import { diagnoseAny } from '../../../net';
-import { bytesText, percentText, shellWord } from '../../../parts/documents';
+import { bytesText, percentText, printable, shellWord } from '../../../parts/documents';
 import type { Group, Member } from '../../../slots';
 import type { ClusterStatus } from '../api/cluster-status';
 import type { Finding } from '../api/reply-types';
 import { whyTooSmall } from '../failover/failover-requests';
 import type { NodeInfo } from '../failover/info-reader';
 import type { ConfigState } from '../state/state';
-import { about, certificateFinding, type MakeFinding, type Subject } from './finding';
+import { about, certificateFinding, CLUSTER, type MakeFinding, type Subject } from './finding';
 
 const NEARLY_FULL_SHARE = 0.9;
 const MORE_MEMORY =
-  "'slotcache keys largest' shows what fills it. If all that is wanted, raise its maxmemory, add a group, or choose a maxmemory-policy that begins with 'allkeys'.";
+  "'slotcache users usage' and 'slotcache keys largest' show what fills it, and 'slotcache keys delete PATTERN' removes keys. If all that is wanted, raise its maxmemory, add a group, or choose a maxmemory-policy that begins with 'allkeys'.";
 const MORE_DISK = 'Make room on its disk, and check that it may write to its dir.';
 const WATCH_LOGIN = { password: 'server-password of the config servers', tls: 'their tls-servers' };
 const MASTER_LOGIN = { password: 'masterauth of the replica', tls: 'tls-replication of the replica' };
@@ -105,17 +105,19 @@ function* masterFindings(
       doing ?? 'It is loading its data, or has not taken its role yet.',
       'Wait, and read its log.',
     );
-  const share = memory.maxBytes === 0 || memory.hasVictims === true ? 0 : memory.usedBytes / memory.maxBytes;
+  const { evictableBytes = 0, maxBytes, usedBytes } = memory;
+  const share = maxBytes === 0 ? 0 : Math.max(0, usedBytes - evictableBytes) / maxBytes;
   if (share >= 1) yield outage('memory-full', 'It is full and can evict nothing, so it refuses writes.', MORE_MEMORY);
   else if (share >= NEARLY_FULL_SHARE)
     yield about(subject).warning(
       'memory-low',
-      `It uses ${percentText(share)} of its maxmemory, and can evict nothing.`,
+      `Keys that it cannot evict take ${percentText(share)} of its maxmemory.`,
       MORE_MEMORY,
     );
   const obstacle = COMPRESSION_OBSTACLES.get(compression?.obstacle ?? '');
   // A cache only holds fewer keys for it.
-  if (obstacle !== undefined && share > 0) yield about(subject).warning('compression-limited', ...obstacle);
+  if (obstacle !== undefined && evictableBytes === 0 && share > 0)
+    yield about(subject).warning('compression-limited', ...obstacle);
 }
 
 function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean, doing: string | null): Iterable<Finding> {
@@ -139,6 +141,24 @@ function* replicaFindings(subject: Subject, info: NodeInfo, hasGap: boolean, doi
       'behind',
       doing ?? 'It does not keep up with its master.',
       'If that lasts, check the network between them, and its CPU.',
+    );
+  }
+}
+
+/** Each master that has keys of such a user reports it, so there is one finding for all of them. */
+export function* userFindings({ view }: ConfigState, status: ClusterStatus): Iterable<Finding> {
+  const reported = view.groups.flatMap(
+    ({ master }) => (master && status.observation(master.id)?.info?.fullUsers) ?? [],
+  );
+  const { warning } = about(CLUSTER);
+  for (const [name, all] of Map.groupBy(reported, ([user]) => user)) {
+    const share = Math.max(...all.map(([, each]) => each));
+    const effect = share >= 1 ? 'are refused' : 'will be refused at 100 %';
+    const command = `slotcache users set ${shellWord(printable(name))}`;
+    yield warning(
+      'user-memory-low',
+      `The user ${printable(name)} has ${percentText(Math.min(1, share))} of its memory, and its writes ${effect}.`,
+      `Remove keys with 'slotcache keys delete PATTERN', or run '${command} --memory SIZE'. For a cache, run '${command} --when-full evict'.`,
     );
   }
 }

@@ -38,15 +38,16 @@ export function describeLoad(context: MoveContext, reports: Reports, done: (rows
   const rows: LoadReplyRow[] = reports.loadsOfProxies().map((each) => ({ ...each, slow: [] }));
   const questions: Question[] = [];
   for (const { engine, master, members } of view.groups) {
-    const hasClients = engine === 'slotcache' && hasDirectClients(view);
     for (const { id } of members) {
-      const row = { node: id, report: hasClients ? '' : null, slow: [] as LoadReplyRow['slow'] };
+      // A master also knows the keys of each user.
+      const hasReport = engine === 'slotcache' && (hasDirectClients(view) || id === master?.id);
+      const row = { node: id, report: hasReport ? '' : null, slow: [] as LoadReplyRow['slow'] };
       rows.push(row);
       // A replica also logs the writes that it repeats.
       const take = (reply: LinkReply): unknown =>
         (row.slow = slowCommandsOf(reply).filter(({ address }) => address !== '' && address !== master?.id));
       questions.push([id, ['SLOWLOG', 'GET', String(SLOW_COMMANDS_MAX)], take]);
-      if (hasClients) questions.push([id, ['SLOTCACHE', 'LOAD'], (reply) => (row.report = String(reply))]);
+      if (hasReport) questions.push([id, ['SLOTCACHE', 'LOAD'], (reply) => (row.report = String(reply))]);
     }
   }
   context.askAll(questions, ANSWER_MS_MAX, () => done(rows));

@@ -13,7 +13,7 @@ import { MoveContext } from './context';
 import { readLeftoversReport } from './json';
 import { Progress } from './progress';
 import { movesOf, type QueuedMove } from './records';
-import { storedBytesOf } from './stored-bytes';
+import { keptShareOf, storedBytesOf } from './stored-bytes';
 
 const TICK_MS = 50;
 /** The least time between the beginnings of two attempts of one move. */
@@ -231,8 +231,9 @@ function sizeBlocker(context: MoveContext, move: QueuedMove): string {
   if (to == null || to.memory.maxBytes === 0) return '';
   const { memory } = to;
   if (memory.evicts && host.state.settings['move-may-evict'] === 1) return '';
-  const usedBytes = storedBytesOf(context, to, []);
-  const bytes = storedBytesOf(context, to, [{ from, bytes: move.bytes }]) - usedBytes;
+  const storedBytes = storedBytesOf(context, to, []);
+  const usedBytes = storedBytes * keptShareOf(to);
+  const bytes = storedBytesOf(context, to, [{ from, bytes: move.bytes }]) - storedBytes;
   const wayOn =
     from?.compression?.savedBytes && to.compression?.savedBytesMax === 0
       ? "; it does not compress, so run 'slotcache settings set value-compression yes'"

@@ -13,7 +13,7 @@ import { refuse } from '../state/state-parts';
 import type { MoveContext } from './context';
 import { describePlan, planDrain, planShares, type SlotMeasures } from './planning';
 import { movesOf } from './records';
-import { storedBytesOf } from './stored-bytes';
+import { keptShareOf, storedBytesOf } from './stored-bytes';
 
 /** Data may fill so much of `maxmemory` after a change that takes memory away. */
 const FILL_MAX = 0.85;
@@ -113,9 +113,16 @@ function fillOf(
     from: infoOf(from),
     bytes: Math.round((infoOf(from).memory.usedBytes * bytes) / sampledIn(from)),
   }));
+  const own = infoOf(group);
+  const batchBytes = Math.max(0, ...arrivals.map(({ bytes }) => bytes));
+  const kept = arrivals.map(({ bytes, from }) => ({ from, bytes: bytes * keptShareOf(from) }));
+  const cacheBytes = storedBytesOf(context, own, []) * (1 - keptShareOf(own));
   return {
-    bytes: storedBytesOf(context, infoOf(group), arrivals),
-    batchBytes: Math.max(0, ...arrivals.map(({ bytes }) => bytes)),
+    bytes: Math.max(
+      Math.min(batchBytes, storedBytesOf(context, own, arrivals)),
+      storedBytesOf(context, own, kept) - cacheBytes,
+    ),
+    batchBytes,
     databases: arriving.flatMap(({ databases = [] }) => databases),
   };
 }

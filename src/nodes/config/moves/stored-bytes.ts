@@ -24,6 +24,11 @@ export function storedBytesOf({ host, monitor }: MoveContext, target: NodeInfo, 
   return heldBytesOf(target, sum(all, plainBytesOf), compressedBytes);
 }
 
+/** The share of its data that a node must keep. Its caches give way. */
+export function keptShareOf({ memory: { cacheBytes = 0, usedBytes } }: NodeInfo): number {
+  return cacheBytes === 0 ? 1 : Math.max(0, 1 - cacheBytes / usedBytes);
+}
+
 /** What a node holds once it has compressed all that it may. */
 export function compressedBytesOf(info: NodeInfo): number {
   const plainBytes = info.memory.usedBytes + (info.compression?.savedBytes ?? 0);

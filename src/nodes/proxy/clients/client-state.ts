@@ -2,7 +2,7 @@
  * ClientState: the properties and modes that a client has chosen with its commands. A Session has them.
  */
 import { decodeUtf8 } from '../../../base';
-import type { User } from '../../../parts/acl';
+import type { Admission, User } from '../../../parts/acl';
 import { clientLine } from '../../../commands';
 import { Subscriptions, type TopicKind, type Tracker } from '../../../parts/sessions';
 import type { Transaction, Watch } from '../commands/transaction';
@@ -22,6 +22,8 @@ export type ReplyMode = 'on' | 'off' | 'skip' | 'skipped';
 export abstract class ClientState extends ReplyQueue {
   user: User = this.node.users.defaultUser;
   authenticated = false;
+  /** @internal */
+  admission: Admission | null = null;
   /** The user that the login of a gateway has just admitted, or null. It is undefined if no gateway has the session. */
   admittedUser?: User | null = undefined;
   database = 0;
@@ -49,6 +51,8 @@ export abstract class ClientState extends ReplyQueue {
   actsFor: Session | null = null;
   /** @internal The keys of its DELs that no server has been told of; see servers/senders.ts. */
   private uncreditedKeys = 0;
+  /** @internal Whether another proxy has opened it, to pass CLIENT LIST or CLIENT KILL on. */
+  isSibling = false;
   /** The pair of lanes that its commands take. */
   pair = SHARED_PAIR;
   /** If it has connected to `zone-port`: whether it is in the zone of this proxy, or may be a guest from another one. */
@@ -105,6 +109,11 @@ export abstract class ClientState extends ReplyQueue {
   /** The command whose reply is skipped has begun. Its reply may still come, so the output stays. */
   noteSkipped(): void {
     if (this.replyMode === 'skip') this.replyMode = 'skipped';
+  }
+
+  /** @internal */
+  noteSibling(): void {
+    this.isSibling = true;
   }
 
   /** @internal */

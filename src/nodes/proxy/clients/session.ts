@@ -31,10 +31,11 @@
  *   server     Its server is away, changing or overloaded. After `hold-timeout`, the command is refused.    → null
  *   pause      CLIENT PAUSE applies to it.                                                       `wake()`   → woken
  *   callback   The proxy must first ask a server itself, for example for its local cache.        `wake()`   → woken
+ *   rate       Its user sends more commands than its limit allows.                               a timer    → woken
  *   task       The command has begun, and takes several steps or blocks, as BLPOP does.       `endTask()`   → woken
  *   woken      The wait is over, but the session goes on only at the end of this turn.                      → null
  *
- * With barrier, server, pause and callback, the command is *parked*: the session keeps a copy, and dispatches that again
+ * With barrier, server, pause, callback and rate, the command is *parked*: the session keeps a copy, and dispatches that again
  * from the start. In any wait, the session stops reading its socket, so that one client cannot fill the memory. It reads
  * on in three cases. A client that does not read its replies may do so only after it has written its whole pipeline; it is
  * closed at `client-query-buffer-limit`. During a task such as BLPOP, a megabyte is read, so that a disconnection is noticed.
@@ -93,7 +94,7 @@ export interface BlockingTask {
 }
 
 type Phase = 'open' | 'ended' | 'draining' | 'gone' | 'closing' | 'killed' | 'closed';
-type ParkingReason = 'barrier' | 'server' | 'pause' | 'callback';
+type ParkingReason = 'barrier' | 'server' | 'pause' | 'callback' | 'rate';
 type Wait = 'flow' | ParkingReason | 'task' | 'woken';
 
 export class Session extends ClientState implements ConnectionHandler {
@@ -121,6 +122,8 @@ export class Session extends ClientState implements ConnectionHandler {
   gateway: GatewayClient | null = null;
 
   private relay: Relay | null = null;
+  /** Whether the command that is being dispatched was parked, and so has been counted for the rate. */
+  private isResuming = false;
   private largeReplies: LargeReplies | null = null;
   /** The commands that were parsed since the client last had all its replies; counted up to 2. */
   private commandsAtOnce = 0;
@@ -422,6 +425,21 @@ export class Session extends ClientState implements ConnectionHandler {
     if (!this.isWaiting) this.wait = reason;
   }
 
+  /** Applies the limits of its user. Returns the error reply, or null if the command may go on or has been parked. */
+  passLimits(spec: CommandSpec, command: ReceivedCommand): string | null {
+    const { turnStartMs, users, world } = this.node;
+    if (this.isResuming || this.actsFor !== null) return null;
+    const verdict = users.clientLimits.verdictOn(this, spec, turnStartMs);
+    if (typeof verdict === 'string') return verdict;
+    if (verdict === 0) return null;
+    this.park('rate', command);
+    world.timers.after(verdict, () => {
+      if (this.wait === 'rate') this.wait = 'woken';
+      this.wake();
+    });
+    return null;
+  }
+
   /** Takes back the only command in flight. It is dispatched again when the session is woken. */
   takeBack(command: ReceivedCommand): void {
     this.countReply();
@@ -481,7 +499,9 @@ export class Session extends ClientState implements ConnectionHandler {
     this.parkedCommand = null;
     this.wait = null;
     if (!isFailpointOn('resumed-session-stays-listed')) node.parkedSessions.remove(this);
+    this.isResuming = true;
     if (parkedCommand !== null && !this.closing) this.dispatch.perform(this, parkedCommand);
+    this.isResuming = false;
     this.performAll();
   }
 
@@ -586,7 +606,7 @@ export class Session extends ClientState implements ConnectionHandler {
 
   private get outputBytesMax(): number {
     const { outputBytesMax, settings } = this.node;
-    if (!this.authenticated) return UNAUTHENTICATED_OUTPUT_BYTES_MAX;
+    if (!this.authenticated && !this.isSibling) return UNAUTHENTICATED_OUTPUT_BYTES_MAX;
     return this.isSubscriber || this.isMonitor
       ? Math.min(outputBytesMax, settings.values['subscriber-output-limit'])
       : outputBytesMax;
@@ -713,7 +733,9 @@ export class Session extends ClientState implements ConnectionHandler {
 
   /** Returns the line of CLIENT LIST. */
   describe(): string {
-    return `${clientInfoLine(this, this.node.world.clock.monotonicMs())} owed=${this.owed}`;
+    const prefix = this.gateway?.tenantClient.tenant?.prefix;
+    const tenant = prefix === undefined ? '' : ` tenant=${Buffer.from(prefix).toString('hex')}`;
+    return `${clientInfoLine(this, this.node.world.clock.monotonicMs())} owed=${this.owed}${tenant}`;
   }
 
   /** What holds between two events, until the session is closed. */

@@ -20,6 +20,8 @@ export const connectionCommands: LocalCommands = {
     reply.verbatim(`${clientInfoLine(session, node.world.clock.monotonicMs())}\n`);
   },
 
+  'PROXY OWN-CLIENTS': commonClientHandlers['CLIENT LIST'],
+
   // Proxies evict no clients and touch no keys, so these two are accepted and have no effect.
   'CLIENT NO-EVICT': acceptOnOrOff,
   'CLIENT NO-TOUCH': acceptOnOrOff,

@@ -10,6 +10,7 @@ import { ascii } from '../../../base';
 import { commonClusterHandlers, NO_AUTH } from '../../../commands';
 import { infoText, type Fields } from '../../../parts/metrics';
 import { siblingProof } from '../discovery/card';
+import { answerSibling } from '../discovery/sibling-clients';
 import { otherSentinels, replicaCount, topologyFor } from '../discovery/topology';
 import { SECTIONS } from '../reports/info';
 import { CLUSTER_SLOT_COUNT } from '../../../parts/external';
@@ -57,6 +58,7 @@ export const discoveryCommands: LocalCommands = {
     else reply.error(session.authenticated ? NOT_A_SIBLING : NO_AUTH);
   },
 
+  'PROXY CLIENTS': answerSibling,
   'PROXY READY': ({ node, reply }) => (node.sentinel.isReady() ? reply.ok() : reply.error(NOT_READY)),
 
   ROLE({ node: { sentinel, siblings }, reply, session }) {

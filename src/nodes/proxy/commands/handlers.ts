@@ -12,7 +12,7 @@ import { block } from './blocking';
 import { orChangeListeners, orGetFromServer, orSetAtServers } from './config';
 import { connectionCommands } from './connection';
 import { discoveryCommands } from './discovery';
-import { toAllGroups, toAnyGroup } from './fan-out';
+import { toAllGroups, toAnyGroup, unlessError } from './fan-out';
 import { hotKeysCommands } from './hot-keys';
 import type { LocalCommand, LocalCommands } from './local-call';
 import { publisherCommands, subscriberCommands } from './pubsub';
@@ -39,6 +39,12 @@ const showScript: LocalCommand = (call) => {
   if (!call.session.admits(master)) return;
   call.node.scripts.load(digestIn(call.args, 2), master);
   toSomeGroup(call);
+};
+
+/** Fixed groups need this proxy in order to add up what the cache has. */
+const declareCache: LocalCommand = (call) => {
+  if (!call.node.isFollower && call.node.router.view.groups.length > 1) call.node.ensureTenants().keepLinks();
+  toAllGroups(unlessError(([first], reply) => reply.raw(first)))(call);
 };
 
 /** Handlers that answer for this process only. */
@@ -83,6 +89,7 @@ const BY_HANDLING: readonly (readonly [Handling, LocalCommands])[] = [
       // Some groups may have finished their saves.
       BGSAVE: (call) => (call.argc === 2 && call.is(1, 'cancel') ? toSomeGroup : allGroupCommands['BGSAVE'])(call),
       'SCRIPT SHOW': showScript,
+      'SLOTCACHE CACHE': declareCache,
       KEYS: listKeys,
       SCAN: scan,
     },

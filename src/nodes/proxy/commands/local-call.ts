@@ -35,6 +35,10 @@ export class LocalCall extends CommandCall {
     return this.node.route.passes(spec);
   }
 
+  override reaches(client: Session): boolean {
+    return !client.isSibling;
+  }
+
   override ownTips(spec: CommandSpec): readonly string[] {
     return spec.container === null ? [`proxy:${this.node.dispatch.handlingOf(spec)}`] : [];
   }

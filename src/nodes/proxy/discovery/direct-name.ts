@@ -88,6 +88,7 @@ export class DirectName {
   private get isReplaceable(): boolean {
     const { login, middleware, settings } = this.node;
     const { aclfile, 'announce-balancers': balancers, user } = settings.values;
+    if (settings.values['require-middleware'] === 'yes') return false;
     return !middleware?.length && login === null && aclfile === '' && user.length + balancers.length === 0;
   }
 

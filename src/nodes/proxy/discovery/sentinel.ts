@@ -83,7 +83,8 @@ export class Sentinel {
 
   /** Whether this proxy knows no master that serves. A client that gets no name asks the next Sentinel. */
   get namesNoMaster(): boolean {
-    const { absence, settings } = this.node;
+    const { absence, requiredMiddleware, settings } = this.node;
+    if (requiredMiddleware.isLacking) return true;
     return (
       absence.isIsolated && (this.master?.health ?? GONE) <= 0 && settings.values['announce-balancers'].length === 0
     );

@@ -6,7 +6,7 @@
  * TLS. So a proxy that has a TLS port tries both ways in turn.
  */
 import { addressOf, asInsider, clientTls, networkOf, type TlsContext } from '../../../net';
-import { ConfigConnection } from '../../../parts/views';
+import { ConfigConnection, type Connect } from '../../../parts/views';
 import type { ProxyNode } from '../proxy-node';
 import { GONE, ownPorts, parseCard, siblingProof, type Card, type Ports } from './card';
 
@@ -97,15 +97,13 @@ export class SiblingLink {
   }
 
   private connect(): void {
-    const { connect } = asInsider(networkOf(this.node.world));
     this.connection = new ConfigConnection(addressOf(this.address), {
       opened: () => this.ask(),
       pushed: () => undefined,
       lost: ({ message }) => this.fail(message),
     });
     try {
-      const context = this.usesTls ? tlsContextOf(this.node) : null;
-      this.connection.begin((address, handler, opened) => connect(address, handler, opened, context));
+      this.connection.begin(connectorToSibling(this.node, this.usesTls));
     } catch (error) {
       this.fail((error as Error).message);
     }
@@ -123,6 +121,13 @@ export class SiblingLink {
     if (isKnown) sentinel.siblingLost(this);
     siblings.review();
   }
+}
+
+/** @throws CacheError BAD_SETTING: a file for TLS is missing or invalid */
+export function connectorToSibling(node: ProxyNode, usesTls: boolean): Connect {
+  const { connect } = asInsider(networkOf(node.world));
+  const context = usesTls ? tlsContextOf(node) : null;
+  return (address, handler, opened) => connect(address, handler, opened, context);
 }
 
 /** A proxy that knows no authority trusts the certificates that it shows itself. */

@@ -209,16 +209,7 @@ export class Exchange implements ChainEnd, Request {
       // A transaction cannot be sent again, so it waits beforehand.
       if (this.caller!.inTransaction) waitMs = Math.max(waitMs, tenant.turnMs - this.node.beginTurn());
     }
-    return waitMs === 0 ? this.passIfCounted(message) : this.delay(waitMs).then(() => this.passIfCounted(message));
-  }
-
-  private passIfCounted(message: Message): Promise<Reply> {
-    const { tenantClient } = this.gateway;
-    const pass = (): Promise<Reply> => {
-      tenantClient.notePassed(message.spec!, message.bytes.commandEnd);
-      return this.passOn(message);
-    };
-    return tenantClient.needsCount(message.spec!) ? this.node.tenants!.count(tenantClient.tenant!).then(pass) : pass();
+    return waitMs === 0 ? this.passOn(message) : this.delay(waitMs).then(() => this.passOn(message));
   }
 
   /** Waits for a rate. The later commands of the client stay behind this one, most of them in its socket. */

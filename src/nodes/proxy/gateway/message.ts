@@ -28,7 +28,7 @@ export type Caller = Pick<Command, 'client' | 'database' | 'inTransaction' | 'pr
 const OWN_NAME = /^[\w.:-]{1,64}$/;
 /** Middleware does not get these. They decide how the replies of other commands arrive, or come from a proxy or a load balancer. */
 const IS_RESERVED = commands.all.map(({ name }) =>
-  /^(?:MULTI|EXEC|DISCARD|RESET|QUIT|CLIENT REPLY|PROXY CARD|PROXY READY)$/.test(name),
+  /^(?:MULTI|EXEC|DISCARD|RESET|QUIT|CLIENT REPLY|PROXY CARD|PROXY CLIENTS|PROXY READY)$/.test(name),
 );
 const USES_CONNECTION = commands.all.map(
   ({ family, name }) =>

@@ -10,7 +10,10 @@ import {
   realWorld,
   type SettingsInput,
   type World,
+  encodeUtf8,
+  quote,
 } from '../../../base';
+import { hashOf } from '../../../parts/acl';
 import { commands, type CommandSpec } from '../../../commands';
 import { addressOf, addressText, type Address } from '../../../net';
 import { parseServerUrl } from '../../../parts/external';
@@ -50,6 +53,7 @@ export interface GatewayOptions<Server extends ServerAddress = ServerAddress> {
 export interface RunningGateway extends AsyncDisposable {
   readonly host: string;
   readonly port: number;
+  /** It has the password of the servers if the gateway demands that, because it has no logins of its own. */
   readonly url: string;
   readonly node: ProxyNode;
   /** Lists the tenants of `keyPrefix`, also those of other gateways, with the largest first. */
@@ -101,6 +105,7 @@ export async function startGateway<Server extends ServerAddress>(
   settings.assign({ bind: ['127.0.0.1'], port: 0, ...login, ...options.settings });
   const { values } = settings;
   refuseDaemonSettings(settings);
+  const credentials = options.login === undefined ? demandServerLogin(settings) : '';
   demand(
     values['config-servers'].length + values.group.length === 0,
     'a gateway has `servers` or `configServers` instead of the settings group and config-servers',
@@ -131,12 +136,26 @@ export async function startGateway<Server extends ServerAddress>(
   let stopped: Promise<void> | undefined;
   return disposable({
     ...addressOf(addressText(address)),
-    url: `${'port' in address && address.port === values['tls-port'] ? 'rediss' : 'redis'}://${addressText(address)}`,
+    url: `${'port' in address && address.port === values['tls-port'] ? 'rediss' : 'redis'}://${credentials}${addressText(address)}`,
     node,
     tenants: () => node.ensureTenants().list(),
     removeTenant: (prefix: string) => node.ensureTenants().remove(prefix),
     stop: () => (stopped ??= stop(node)),
   });
+}
+
+/**
+ * A gateway without logins of its own must not let in whom its servers would refuse. So it takes their password as its own.
+ * Returns the login for its URL, or ''.
+ */
+export function demandServerLogin(settings: ProxyNode['settings']): string {
+  const { aclfile, requirepass, 'server-password': password, 'server-username': name, user } = settings.values;
+  if (password === '' || requirepass !== '' || aclfile !== '' || user.length > 0) return '';
+  settings.assign({ requirepass: password });
+  // A client that has the URL of the server needs only another address.
+  if (name !== '' && name !== 'default')
+    settings.assign({ user: [`${quote(Buffer.from(name))} on #${hashOf(encodeUtf8(password))} ~* &* +@all`] });
+  return `:${encodeURIComponent(password)}@`;
 }
 
 /** These settings are about a process, and this one belongs to the program. */

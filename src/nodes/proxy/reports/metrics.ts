@@ -2,11 +2,13 @@ import { sum } from '../../../base';
 import { commands, replyName } from '../../../commands';
 import { accountSamples, type Fields, type MetricsSource } from '../../../parts/metrics';
 import type { MetricName, Sample, ShortName } from '../../../parts/prometheus';
+import { usageSamples } from '../../../parts/sessions';
 import { certificateSamples } from '../../../parts/views';
 import { tenantSamples } from '../gateway/tenants/reports';
 import type { ProxyNode } from '../proxy-node';
 import { COMMAND_CLASSES, Durations } from './durations';
 import { Readiness } from './readiness';
+import { usageOf } from './usage';
 
 const PREFIX = 'slotcache_proxy_';
 type ProxySample = Sample<ShortName<typeof PREFIX>>;
@@ -32,6 +34,7 @@ export function proxyMetrics(node: ProxyNode): MetricsSource {
     samples: () => [
       ...all().map(([name, value, labels = {}]) => [PREFIX + name, value, labels] as const),
       ...accountSamples(node.memory.account),
+      ...usageSamples(usageOf(node), false),
       ...certificateSamples(node.serverSockets),
     ],
     latency: {

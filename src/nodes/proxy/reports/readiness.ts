@@ -35,6 +35,7 @@ export class Readiness {
   check(): boolean {
     const { backends, fence, mayServe, router } = this.node;
     this.areConfigServersDown = false;
+    if (this.node.requiredMiddleware.isLacking) return false;
     if (mayServe) {
       this.probes.clear();
       this.checksWithRefusals = 0;

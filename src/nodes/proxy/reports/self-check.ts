@@ -9,6 +9,7 @@ import { diagnose } from '../../../net';
 import { certificateEndOf, NOTHING_TO_REPORT, REPORT_ANSWER, type SelfReport } from '../../../parts/views';
 import { loadReportOf } from '../../../parts/sessions';
 import { unreachable } from '../error-replies';
+import { usageOf } from './usage';
 import type { ProxyNode } from '../proxy-node';
 import type { Backend } from '../servers/backend';
 
@@ -67,6 +68,7 @@ export class SelfCheck {
   /** Must be called once a second. */
   tick(): void {
     if (!this.node.isFollower) return;
+    this.node.requiredMiddleware.tick();
     const failed = this.connectToMasters().filter(this.isBroken);
     const lasting = failed.filter((each) => this.failedBefore.includes(each));
     this.failedBefore = failed;
@@ -77,6 +79,7 @@ export class SelfCheck {
       clientError: this.lastingError() || this.comingError(),
       refusal: this.lastingRefusal(),
       certificateEnd: certificateEndOf(this.node.serverSockets),
+      ...(this.node.requiredMiddleware.isLacking && { lacksMiddleware: true }),
     });
   }
 
@@ -91,13 +94,16 @@ export class SelfCheck {
   private send(report: SelfReport): void {
     const { controlPlane, load, tracing } = this.node;
     const hasLoad = this.wantsLoad;
-    controlPlane?.sendReport(hasLoad ? { ...report, load: loadReportOf(load, tracing.slowLog) } : report, (answer) => {
-      const bits = typeof answer === 'number' ? answer : 0;
-      this.wantsLoad = (bits & REPORT_ANSWER.wantsLoad) !== 0;
-      if (report.unreachable.length > 0) this.isOutdone = (bits & REPORT_ANSWER.isOutdone) !== 0;
-      // An operator is waiting for it.
-      if (this.wantsLoad && !hasLoad) this.send(report);
-    });
+    controlPlane?.sendReport(
+      hasLoad ? { ...report, load: loadReportOf(load, tracing.slowLog, usageOf(this.node)) } : report,
+      (answer) => {
+        const bits = typeof answer === 'number' ? answer : 0;
+        this.wantsLoad = (bits & REPORT_ANSWER.wantsLoad) !== 0;
+        if (report.unreachable.length > 0) this.isOutdone = (bits & REPORT_ANSWER.isOutdone) !== 0;
+        // An operator is waiting for it.
+        if (this.wantsLoad && !hasLoad) this.send(report);
+      },
+    );
   }
 
   /** Returns the connections to the masters that should take commands now. */

@@ -6,6 +6,7 @@
  * siblings only when a client needs that, or when it is watched itself.
  */
 import { createHash } from 'node:crypto';
+import { within } from '../../../base';
 import type { CommandArguments, CommandSpec } from '../../../commands';
 import { clusterSlotOf } from '../../../parts/external';
 import { addressOf, addressText } from '../../../net';
@@ -22,6 +23,7 @@ const CHECK_MS = 250;
 const CHECKS_PER_ROUND = 4;
 /** The first client waits so long for siblings that are silent. */
 const FIRST_CHECKS_MAX = 3;
+const LIST_MS_MAX = 500;
 const LOOPBACK = /^(?:127\.|::1$|localhost$)/;
 
 export interface ProxyAddress {
@@ -90,6 +92,21 @@ export class Siblings {
     // The others must learn that they cannot hand their clients to this one.
     if (this.middlewareName !== undefined && this.node.isFollower) this.watch();
     if (this.cancelChecks !== null || values['cluster-protocol'] || this.refreshes % IDLE_REFRESHES === 2) this.list();
+  }
+
+  /** Whether there may be other proxies. */
+  get mayExist(): boolean {
+    return this.node.isFollower || this.node.settings.values['siblings'].length > 0;
+  }
+
+  /** The addresses of all other proxies, whatever middleware they have. Without config servers, the last list serves. */
+  async addresses(): Promise<string[]> {
+    const { controlPlane, settings, world } = this.node;
+    if (controlPlane?.connectedTo != null) {
+      const listing = new Promise<string[]>((resolve) => controlPlane.listOtherProxies(resolve));
+      this.registered = await within(world.timers, LIST_MS_MAX, 'the list', listing).catch(() => this.registered);
+    }
+    return [...new Set([...settings.values['siblings'], ...this.registered])];
   }
 
   private list(): void {

@@ -1,13 +1,14 @@
 /**
  * The commands that every worker of a proxy must run, and how their replies become one.
+ * CLIENT LIST and CLIENT KILL go on to the other proxies, and to the data nodes that have clients of their own.
  */
 import { ascii } from '../../../base';
 import { hasDirectClients } from '../../../parts/views';
 import { encodeCommand } from '../../../resp';
-import type { Member } from '../../../slots';
-import { unlessError } from '../commands/fan-out';
+import type { ProxyNode } from '../proxy-node';
 import type { LocalCall, LocalCommand, LocalCommands } from '../commands/local-call';
 import type { Merger } from '../commands/split';
+import { askSiblings } from '../discovery/sibling-clients';
 import { contentOf, integerOf, isError } from '../servers/replies';
 
 const own: Merger = ([first], reply) => reply.raw(first);
@@ -18,18 +19,31 @@ const sum: Merger = (parts, reply) => {
   else reply.integer(parts.reduce((total, part) => total + (integerOf(part) ?? 0), 0));
 };
 
+/** The list lacks a node that is away. */
+const lines: Merger = (parts, reply) => {
+  if (isError(parts[0])) reply.raw(parts[0]);
+  else
+    reply.verbatim(
+      parts
+        .filter((part) => !isError(part))
+        .map(contentOf)
+        .join(''),
+    );
+};
+
 const MERGERS: Readonly<Record<string, Merger>> = {
   'ACL DELUSER': own,
   'ACL LOAD': own,
   'ACL SETUSER': own,
   'CLIENT KILL': sum,
-  'CLIENT LIST': unlessError((parts, reply) => reply.verbatim(parts.map(contentOf).join(''))),
+  'CLIENT LIST': lines,
   'CLIENT PAUSE': own,
   'CLIENT UNBLOCK': sum,
   'CLIENT UNPAUSE': own,
   'CONFIG RESETSTAT': own,
   'CONFIG SET': own,
   'PROXY DRAIN': own,
+  'PROXY OWN-CLIENTS': lines,
   'SLOWLOG LEN': sum,
   'SLOWLOG RESET': own,
 };
@@ -47,8 +61,8 @@ export function acrossWorkers(handlers: LocalCommands): LocalCommands {
 
 function run(call: LocalCall, handler: LocalCommand, merge: Merger): void {
   const { args, node, session, spec } = call;
-  const servers = spec.name === 'CLIENT KILL' ? serversToKillAt(call) : [];
-  if (node.workers.channel === null && servers.length === 0) return handler(call);
+  const isForCluster = (spec.name === 'CLIENT KILL' || spec.name === 'CLIENT LIST') && node.siblings.mayExist;
+  if (node.workers.channel === null && !isForCluster) return handler(call);
   if (!session.passesBarrier()) return;
   if (args.commandEnd - args.commandStart > COMMAND_BYTES_MAX)
     return call.reply.error('ERR a command that all workers must run may have 1 MiB; send it in several parts');
@@ -59,21 +73,20 @@ function run(call: LocalCall, handler: LocalCommand, merge: Merger): void {
   const done = (others: string[]): void => {
     const parts = [first, ...others.map(ascii)];
     const end = (more: Uint8Array[]): void => session.endTask((reply) => merge([...parts, ...more], reply));
-    if (servers.length === 0) end([]);
-    else node.sideLinks.askEach(servers, encodeCommand(['SLOTCACHE', 'KILL', ...words.slice(2).map(ascii)]), end);
+    if (isForCluster) void askCluster(node, [spec.name.slice('CLIENT '.length), ...words.slice(2)]).then(end);
+    else end([]);
   };
   node.workers.ask('command', words, done, LASTING.test(spec.name));
 }
 
-/**
- * CLIENT KILL also closes those who have come to the data nodes without a proxy, if it names a user, a name or an address.
- * An id means nothing at another node.
- */
-function serversToKillAt(call: LocalCall): Member[] {
-  const { view } = call.node.router;
-  const has = (filter: string): boolean =>
-    Array.from({ length: call.argc >> 1 }, (_, i) => call.is(2 * i, filter)).includes(true);
-  const isNamed = call.argc === 3 || (['user', 'name', 'addr', 'ip'].some(has) && !has('id') && !has('not-id'));
-  if (!isNamed || !hasDirectClients(view)) return [];
-  return view.groups.flatMap(({ members }) => members.filter(({ health }) => health === undefined));
+/** @param words those after CLIENT */
+async function askCluster(node: ProxyNode, words: readonly string[]): Promise<Uint8Array[]> {
+  const { view } = node.router;
+  const members = hasDirectClients(view) ? view.groups.flatMap((group) => group.members) : [];
+  const message = encodeCommand(['SLOTCACHE', words[0] === 'LIST' ? 'CLIENTS' : 'KILL', ...words.slice(1).map(ascii)]);
+  const ofServers = members
+    .filter(({ health }) => health === undefined)
+    .map((member) => new Promise<Buffer>((resolve) => node.sideLinks.controlOf(member).request(message, resolve)));
+  const ofProxies = askSiblings(node, words);
+  return [...(await ofProxies), ...(await Promise.all(ofServers))];
 }

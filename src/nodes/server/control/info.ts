@@ -18,8 +18,8 @@ export function controlPlaneFields(node: DataNode): Fields {
   const nowMs = world.clock.monotonicMs();
   return {
     slotcache_managed: 1,
-    // A leader of 0.6.0 lets no replica confirm writes unless all replicas of the group list this word.
-    slotcache_capabilities: 'confirmers',
+    // A leader of 0.6.0 lets no replica confirm writes unless all replicas of the group list the first word.
+    slotcache_capabilities: 'confirmers quotas',
     slotcache_node: identity.node,
     slotcache_cluster: controlPlane.knownCluster(),
     slotcache_data_group: identity.group,

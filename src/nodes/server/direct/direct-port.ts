@@ -174,6 +174,8 @@ export class DirectPort {
     const { controlPlane, isReplica, moves, replication, states } = this.node;
     // A proxy lets clients in without a password then, but this node would not.
     if (this.isOpenToAll && this.node.requiresPassword()) return 'leave';
+    if (this.view.proxySettings.some(({ name, value }) => name === 'require-middleware' && value === 'yes'))
+      return 'leave';
     const self = members.find(({ node }) => node === controlPlane!.identity.node);
     if (self === undefined || moves!.isBehind || states.isLoading) return 'wait';
     const isReplicaInView = self !== master;

@@ -6,7 +6,7 @@
  * a change of master is detected. A node that is not managed by config servers has no epoch and accepts every
  * proxy.
  *
- * ABANDON, ACKNOWLEDGED, CALLER, EXPECT, GRANT, LINK, MESSAGE, MISSED, NUMBER, OUTCOMES, PUTBACK, REPEAT, ROUTED, TENANTS and WRITTEN are exempt from ACL rules, so that users with a short
+ * ABANDON, ACKNOWLEDGED, CALLER, EXPECT, GRANT, LINK, MESSAGE, MISSED, NUMBER, OUTCOMES, PUTBACK, REPEAT, ROUTED and WRITTEN are exempt from ACL rules, so that users with a short
  * list of commands need no new ones. Their handlers check the login.
  */
 import { asBuffer, noHeapRoomFor } from '../../../base';
@@ -40,7 +40,7 @@ const PSYNC = commands.all.find(({ name }) => name === 'PSYNC')!;
 const EPOCH = commands.all.find(({ name }) => name === 'SLOTCACHE EPOCH')!;
 const HOLD_MS_MAX = 600_000;
 const SHORT_RULES_BYTES_MAX = 8192;
-const NOT_A_LINK = 'NOPERM Only a proxy that has sent SLOTCACHE LINK can say this.';
+export const NOT_A_LINK = 'NOPERM Only a proxy that has sent SLOTCACHE LINK can say this.';
 const NOBODY = new User('');
 
 /** The user with which each session has sent EPOCH. That command is subject to ACL rules, so it shows who is a proxy. */
@@ -48,7 +48,7 @@ const proxyUsers = new WeakMap<Session, Session['user']>();
 
 type ServerHandlers = Handlers<typeof server, NodeHandler>;
 type Names =
-  `SLOTCACHE ${'ABANDON' | 'ACKNOWLEDGED' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'LISTEN' | 'MESSAGE' | 'MISSED' | 'NUMBER' | 'OUTCOMES' | 'PUTBACK' | 'RELEASE' | 'REPEAT' | 'ROUTED' | 'SUBSCRIBERS' | 'TENANTS' | 'VIEW' | 'WRITTEN'}`;
+  `SLOTCACHE ${'ABANDON' | 'ACKNOWLEDGED' | 'CALLER' | 'EPOCH' | 'EXPECT' | 'FORGET' | 'GRANT' | 'HELP' | 'HOLD' | 'LINK' | 'LISTEN' | 'MESSAGE' | 'MISSED' | 'NUMBER' | 'OUTCOMES' | 'PUTBACK' | 'RELEASE' | 'REPEAT' | 'ROUTED' | 'SUBSCRIBERS' | 'VIEW' | 'WRITTEN'}`;
 
 export const controlHandlers: Pick<ServerHandlers, Names> = {
   'SLOTCACHE ABANDON'(call) {
@@ -240,24 +240,6 @@ export const controlHandlers: Pick<ServerHandlers, Names> = {
     if (node.controlPlane !== null) session.holdReplies().awaitsLease = true;
   },
 
-  'SLOTCACHE TENANTS'(call) {
-    const { argc, args, node, reply, session } = call;
-    if (!session.authenticated) return reply.error(NO_AUTH);
-    if (!session.isLink) return reply.error('NOPERM Only a proxy that has sent SLOTCACHE LINK can say this.');
-    if (argc % 3 !== 0) return call.syntaxError();
-    const since = call.integer(2);
-    if (Number.isNaN(since)) return;
-    for (let at = 3; at < argc; at += 3) {
-      const limit = call.integer(at + 1);
-      const ceiling = Number.isNaN(limit) ? NaN : call.integer(at + 2);
-      if (Number.isNaN(ceiling)) return;
-      if (!node.ensureQuotas().claim(session, argumentString(args, at), limit, ceiling) && limit > 0)
-        return reply.error('ERR this server has too many tenants, or their prefixes are too long');
-    }
-    if (since >= 0 && node.quotas !== null) node.quotas.report(since, reply);
-    else replyValue(reply, [0, 0]);
-  },
-
   'SLOTCACHE VIEW'({ node, reply }) {
     if (node.controlPlane === null) return reply.error(NOT_MANAGED);
     const view = node.controlPlane.lastView;
@@ -338,7 +320,7 @@ function isStale(
 }
 
 /** Returns false after the error reply. */
-function isFromMember({ args, node, reply, session }: NodeCall): boolean {
+export function isFromMember({ args, node, reply, session }: NodeCall): boolean {
   if (!session.authenticated) reply.error(NO_AUTH);
   else if (node.controlPlane === null) reply.error(NOT_MANAGED);
   else if (session.isApplication || !session.user.allows(PSYNC, args))

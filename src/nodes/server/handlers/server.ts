@@ -29,6 +29,7 @@ import { moveHandlers } from './moves';
 import { persistenceHandlers } from './persistence';
 import { replicasHandlers } from './replicas';
 import { rolesHandlers } from './roles';
+import { quotaHandlers } from './quotas';
 import { tracingHandlers } from './tracing';
 
 const LABYRINTH_COLUMNS = 64;
@@ -51,6 +52,7 @@ export const serverHandlers: Handlers<typeof server, NodeHandler> = {
   ...persistenceHandlers,
   ...replicasHandlers,
   ...rolesHandlers,
+  ...quotaHandlers,
   ...tracingHandlers,
 
   INFO(call) {

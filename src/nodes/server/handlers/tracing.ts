@@ -4,6 +4,7 @@
 import { commonClientHandlers, containerHelp, type Handlers, type server } from '../../../commands';
 import { loadReportOf, replySlowEntries, slowEntryCount } from '../../../parts/sessions';
 import type { NodeHandler } from '../node-call';
+import { usageOf } from '../quotas/reports';
 
 export const tracingHandlers = {
   MONITOR({ mayBlock, node, reply, session }) {
@@ -15,7 +16,8 @@ export const tracingHandlers = {
 
   'SLOTCACHE CLIENTS': commonClientHandlers['CLIENT LIST'],
   'SLOTCACHE KILL': commonClientHandlers['CLIENT KILL'],
-  'SLOTCACHE LOAD': ({ node: { tracing }, reply }) => reply.text(loadReportOf(tracing.load, tracing.slowLog)),
+  'SLOTCACHE LOAD': ({ node, reply }) =>
+    reply.text(loadReportOf(node.tracing.load, node.tracing.slowLog, usageOf(node))),
 
   'SLOTCACHE MONITOR'({ node, reply, session }) {
     if (!session.isLink || reply.protocol !== 3)

@@ -2,7 +2,7 @@
 import type { Bytes } from '../../../base';
 import { KeyScopes, User } from '../../../parts/acl';
 import type { DataNode } from '../data-node';
-import { storedTenants } from '../tenants/tenant-file';
+import { storedQuotas } from '../quotas/quota-file';
 
 export class CompressionScopes {
   private scopes = new KeyScopes([], []);
@@ -19,7 +19,7 @@ export class CompressionScopes {
     const clusterUsers = controlPlane?.lastView?.users;
     if (users.revision !== this.revision || clusterUsers !== this.clusterUsers) {
       const all = [...users.all, ...(clusterUsers ?? []).map((line) => User.parse(line))];
-      this.tenants ??= new Set(storedTenants(this.node));
+      this.tenants ??= new Set(storedQuotas(this.node).tenants);
       this.scopes = new KeyScopes(
         all.flatMap((user) => user.confiningPatterns),
         this.tenants,
@@ -28,7 +28,7 @@ export class CompressionScopes {
       this.clusterUsers = clusterUsers;
     }
     const scope = this.scopes.of(key);
-    const tenant = quotas?.ledger.accounts.of(key)?.prefix;
+    const tenant = quotas?.tenants.prefixOf(key);
     return tenant === undefined || this.tenants!.has(tenant) ? scope : `${scope} ${tenant}`;
   }
 }

@@ -150,7 +150,7 @@ export class Importer implements PacedJob, KeyspaceObserver {
     node.keyspace.compression.receive();
     do {
       if (node.throttle.level === 'writers') return true;
-      if (node.isOutOfMemory()) this.stop('IMPORTFAILED it has reached its maxmemory');
+      if (node.memory.refusal() !== null) this.stop('IMPORTFAILED it has reached its maxmemory');
       if (this.copy !== copy || !this.runSome(copy)) return false;
     } while (!isTimeUp());
     return true;

@@ -218,8 +218,10 @@ export class SlotMoves implements StockTargetHost {
   private followView(view: ClusterView): void {
     const { group, node } = this;
     const { placement } = node.keyspace;
-    if (placement.modes.signature !== view.databases.signature) this.surveys.clear();
+    const hasNewHomes = placement.modes.signature !== view.databases.signature;
+    if (hasNewHomes) this.surveys.clear();
     if (!isFailpointOn('whole-moves-by-key')) placement.modes = view.databases;
+    if (hasNewHomes) node.keyspace.ledger?.contentsReplaced();
     node.persistence.times?.follow(view, group);
     node.persistence.tail.want(view.moves.some(({ target }) => target === group));
     if (view.moves.some(({ source }) => source === group)) node.persistence.saveWithMark();
@@ -227,6 +229,8 @@ export class SlotMoves implements StockTargetHost {
     this.followImport(view.moves.find(({ importer }) => importer === node.runId));
     this.leftovers.follow();
     this.keeper.update();
+    node.userQuotas.review();
+    node.quotas?.usage.follow();
     this.strays.follow();
     this.scriptKeys.follow(view, group);
     this.setFastTick(this.exporter !== null || this.importer !== null);

@@ -17,7 +17,7 @@ import type { Session } from '../session';
 import type { ServerSettings } from '../settings';
 import type { RenamedCommands } from '../settings/renamed-commands';
 import type { Statistics } from '../statistics';
-import type { Quotas } from '../tenants/quotas';
+import type { Quotas } from '../quotas/quotas';
 import type { Tracing } from '../tracing/tracing';
 import type { Transaction } from '../transaction';
 import type { Libraries } from './library-codes';
@@ -32,7 +32,7 @@ export interface ScriptHost {
   readonly access: AccessControl;
   readonly users: Users;
   readonly memory: { usedBytes(): number };
-  readonly quotas: Pick<Quotas, 'refusalWithin'> | null;
+  readonly quotas: Pick<Quotas, 'guard'> | null;
   readonly moves: { readonly scriptKeys: ScriptKeys } | null;
   readonly directPort: { readonly dismissals: Pick<Dismissals, 'noteCommand'> } | null;
   readonly blocking: Blocking;

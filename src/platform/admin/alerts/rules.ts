@@ -8,6 +8,7 @@
  * the labels of their node, and the score takes them from the alerts (health/faults.ts).
  */
 import type { FindingKind } from '../../../parts/views';
+import { ADVICE } from './advice';
 import { byInstance } from './promql';
 
 export const SEVERITIES = ['critical', 'warning', 'info'] as const;
@@ -103,7 +104,7 @@ export function problemRules(
   const others = exceptKinds.length === 0 ? '' : `, kind!~"${exceptKinds.join('|')}"`;
   const found = (severity: string): string =>
     `max by (business, cluster, kind, node) (slotcache_config_problem{severity="${severity}"${others}}) > 0`;
-  const summary = '{cluster} has the problem {kind} at {node}; `slotcache status` has its cause and its remedy.';
+  const summary = '{cluster} has the problem {kind} at {node}.';
   return {
     SlotcacheProblemCritical: causedByTasks(critical('30s', found('critical'), summary)),
     SlotcacheProblemWarning: causedByTasks(warning('2m', found('warning'), summary)),
@@ -163,7 +164,7 @@ const SATURATION = {
       withFinding(MEMORY_SHARE, ['memory-low', 'memory-full']),
       `${MEMORY_SHARE} > 0.9 and on (pod) redis_instance_info{maxmemory_policy="noeviction"}`,
     ),
-    '{pod} uses more than 90 % of maxmemory, and will refuse writes at 100 %.',
+    'Keys that cannot be evicted take more than 90 % of the maxmemory of {pod}, which will refuse writes at 100 %.',
   ),
   SlotcacheServerEvicting: warning(
     '5m',
@@ -234,7 +235,7 @@ const FAILURES = {
   SlotcacheKeysDropped: warning(
     '0s',
     'increase(slotcache_server_key_drops_total[10m]) > 0',
-    'Clients have deleted a fifth or more of the keys of {pod}; `slotcache events` says who, and how to undo it.',
+    'Clients have deleted a fifth or more of the keys of {pod}.',
   ),
   SlotcacheGroupNoMaster: causedByTasks(
     critical(
@@ -265,7 +266,7 @@ const FAILURES = {
   SlotcacheProbeFailing: critical(
     '30s',
     'min by (cluster) (slotcache_admin_probe_success) == 0',
-    'A client of {cluster} cannot log in and write; `clusters health` says where and why.',
+    'A client of {cluster} cannot log in and write.',
   ),
   SlotcacheProxyErrors: critical(
     '2m',
@@ -332,12 +333,12 @@ const BALANCER = {
   SlotcacheBalancerRetiring: warning(
     '0s',
     'max by (cluster, node) (slotcache_admin_balancer_retiring_seconds) > 3600',
-    '{node} was replaced over an hour ago, and still waits. Give its clients the new address, or end it with `clusters release`.',
+    '{node} was replaced over an hour ago, and still waits.',
   ),
   SlotcacheAddressHookFailing: warning(
     '0s',
     'max by (cluster) (slotcache_admin_address_hook_pending_seconds) > 120',
-    'The address hook has not accepted the load balancers of {cluster}; see `clusters address`.',
+    'The address hook has not accepted the load balancers of {cluster}.',
   ),
   SlotcacheTrafficDrop: warning(
     '3m',
@@ -426,7 +427,7 @@ const IMPORTS = {
       `max by ${CLUSTER} (${finding(['import-stalled'])})`,
       `max by ${CLUSTER} (slotcache_proxy_dualwrite_stalled) == 1`,
     ),
-    'The import of {cluster} cannot copy; `imports show` says why.',
+    'The import of {cluster} cannot copy.',
   ),
   SlotcacheImportLagging: warning(
     '5m',
@@ -436,7 +437,7 @@ const IMPORTS = {
   SlotcacheMirrorIdle: warning(
     '15m',
     `max by ${CLUSTER} (slotcache_proxy_dualwrite_mode{mode="off"}) == 1`,
-    'The mirror of {cluster} has nothing to copy; `imports show` has the next step.',
+    'The mirror of {cluster} has nothing to copy.',
   ),
 };
 
@@ -456,7 +457,7 @@ const PLATFORM = {
   SlotcacheClusterUnmanaged: warning(
     '5m',
     `max by ${CLUSTER} (slotcache_admin_orphan_nodes) > 0`,
-    'Nodes of {cluster} run, but cache-admin does not know them; use `clusters adopt`.',
+    'Nodes of {cluster} run, but cache-admin does not know them.',
   ),
   SlotcachePlacementViolated: causedByTasks(
     warning(
@@ -493,7 +494,7 @@ const PLATFORM = {
   SlotcacheBackupShrunk: warning(
     '0s',
     'max by (cluster) (slotcache_admin_backup_shrunk) == 1',
-    'The backups of {cluster} have dropped to less than half; `clusters backups status` names the one before, which is kept.',
+    'The backups of {cluster} have dropped to less than half.',
   ),
   SlotcacheBackupDestinationDown: warning(
     '5m',
@@ -513,12 +514,12 @@ const PLATFORM = {
   SlotcacheCertificateExpiring: warning(
     '5m',
     expiresWithin(30, 'nodes'),
-    'A node of {cluster} has a certificate with less than 30 days left; see `certificates show`.',
+    'A node of {cluster} has a certificate with less than 30 days left.',
   ),
   SlotcacheAuthorityExpiring: warning(
     '5m',
     expiresWithin(180, 'authority'),
-    'The certificate authority of {cluster} has less than 180 days left; see `certificates show`.',
+    'The certificate authority of {cluster} has less than 180 days left.',
   ),
   SlotcacheAdminCertificateExpiring: warning(
     '5m',
@@ -557,7 +558,12 @@ export type AlertName = {
 }[keyof typeof RULE_GROUPS];
 
 export const RULES: readonly Rule[] = Object.entries(RULE_GROUPS).flatMap(([group, rules]) =>
-  Object.entries<Declaration>(rules).map(([name, rule]) => ({ ...rule, name, group })),
+  Object.entries<Declaration>(rules).map(([name, rule]) => ({
+    ...rule,
+    name,
+    group,
+    summary: `${rule.summary} ${ADVICE[name as AlertName]}`,
+  })),
 );
 
 /** The summary, with each `{label}` replaced. */

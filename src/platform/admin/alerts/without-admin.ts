@@ -2,6 +2,7 @@
  * The alert rules and the dashboard for a cluster that has no admin. Prometheus scrapes its daemons or its machines, so their
  * samples have only `job`, `instance`, and on a machine `daemon`. The findings of the config servers replace the rules that need more.
  */
+import { STATUS_ADVICE } from './advice';
 import { dashboardOf, PANELS } from './dashboard';
 import { ruleFileOf } from './rule-file';
 import { problemRules, RULES, type Rule } from './rules';
@@ -16,7 +17,7 @@ const DAEMON_DOWN: Rule = {
   severity: 'warning',
   expr: 'up{job="slotcache"} == 0 or slotcache_node_up{job="slotcache"} == 0',
   for: '1m',
-  summary: '{pod} does not answer Prometheus.',
+  summary: `{pod} does not answer Prometheus. ${STATUS_ADVICE}`,
   isCausedByTasks: true,
 };
 
@@ -36,7 +37,8 @@ export function outageRule(matchers: string): Rule {
       ' or ',
     ),
     for: '30s',
-    summary: 'No data node or no config server of {cluster} answers Prometheus.',
+    summary:
+      'No data node or no config server of {cluster} answers Prometheus. Run `slotcache status` to see which still run.',
     isCausedByTasks: false,
   };
 }
@@ -44,12 +46,20 @@ export function outageRule(matchers: string): Rule {
 export const PLAIN_RULES: readonly Rule[] = [
   outageRule('{job="slotcache"}'),
   DAEMON_DOWN,
-  ...Object.entries(problemRules([])).map(([name, rule]) => ({ ...rule, name, group: 'failures' })),
+  ...Object.entries(problemRules([])).map(([name, rule]) => ({
+    ...rule,
+    name,
+    group: 'failures',
+    summary: `${rule.summary} ${STATUS_ADVICE}`,
+  })),
   ...RULES.filter(({ name }) => KEPT_RULES.test(name)),
 ].map((rule) => ({
   ...rule,
   expr: relabelled(byNode(rule.expr)),
-  summary: rule.summary.replaceAll('{cluster}', '{job}').replaceAll('{pod}', '{instance} {daemon}'),
+  summary: rule.summary
+    .replaceAll(' --cluster {cluster}', '')
+    .replaceAll('{cluster}', '{job}')
+    .replaceAll('{pod}', '{instance} {daemon}'),
 }));
 
 const PLAIN_PANELS: typeof PANELS = Object.fromEntries(

@@ -84,6 +84,7 @@ export async function readShownLoad(nodes: Nodes): Promise<Load> {
     commands: shown(load.commands),
     prefixes: shown(load.prefixes),
     keys: shown(load.keys),
+    usage: load.usage.map(withPrintable),
     slow: load.slow
       .filter(({ command }) => !isOwnCheck(command))
       .map((row) => ({ ...withPrintable(row), node: nodes.withIds(row.node) })),

@@ -149,8 +149,8 @@ async function restoreChosen(context: VerbContext, paths: readonly string[], opt
       EXIT.usage,
       '--at, --match, --database and --only-missing go with neither --with-settings nor lost writes',
     );
-  if (options.onlyMissing === true && [options.flush, options.replace, options.ofRestore].includes(true))
-    throw new Failure(EXIT.usage, '--only-missing goes with neither --flush nor --replace, nor with --of-restore');
+  if (options.onlyMissing === true && [options.flush, options.replace].includes(true))
+    throw new Failure(EXIT.usage, '--only-missing goes with neither --flush nor --replace');
   const inputs = at === undefined ? await inputsOf(context, paths, options) : [];
   const target = await targetOf(context, options);
   await hasKeys(target).catch(askForPassword(options, 'the proxy', '--proxy-password-file'));

@@ -12,9 +12,12 @@ import { planAndRun } from '../platform/tasks';
 import { type Heading, type ManagedCluster, type Verb, type VerbContext, type VerbOptions } from '../verb';
 import { choiceOf } from './choice';
 
-const STANDALONE = ['--standalone <address>', 'in place of a cluster: one cache-server, with --password-file'] as const;
+export const STANDALONE = [
+  '--standalone <address>',
+  'in place of a cluster: one cache-server, with --password-file',
+] as const;
 
-const SERVER_PASSWORD = [
+export const SERVER_PASSWORD = [
   '--server-password-file <file>',
   'password of the data nodes, if it differs (env: CACHECTL_SERVER_PASSWORD_FILE)',
 ] as const;
@@ -72,7 +75,10 @@ export const DUMP_VERBS: readonly (Heading | Verb)[] = [
       ['--at <time>', 'in place of a backup: the keys as they were at 14:20, at 2027-01-31T14:20:05Z, or 10m ago'],
       ['--match <pattern>', "only the keys that match, as in 'cart:*'; all others stay"],
       ['--database <numbers>', 'only the keys of these databases, as in 2 or 0,1'],
-      ['--of-restore', 'with --at: only the keys that the restore of that time has changed'],
+      [
+        '--of-restore',
+        'with --at: only the keys that the restore, `keys delete` or `keys expire` of that time has changed',
+      ],
       ...PASSES,
       ['--only-missing', 'only the keys that do not exist now; no key is overwritten'],
       ['--yes', 'with --at, --match, --database or --only-missing: do not ask'],

@@ -39,30 +39,17 @@ export const KEY_VERBS: readonly PlatformVerb[] = [
       context.show(answer, `${textOf({ ...rowOf(answer), length: value.length, slot, group })}\n\n${valueText(value)}`);
     },
   },
-  {
-    name: 'keys expire',
-    syntax: '<cluster> <key> <seconds>',
-    description: "let a key expire after some seconds, or 'never'",
-    options: [DATABASE],
-    async run(context, [cluster, key, seconds], options) {
-      const { database } = valuesOf(options);
-      context.show(
-        await context.call('POST /clusters/{cluster}/keys/expire', { cluster, key, seconds, database }),
-        'OK',
-      );
-    },
-  },
-  {
-    name: 'keys delete',
-    syntax: '<cluster> <key>',
-    description: 'delete one key',
-    options: [DATABASE],
-    async run(context, [cluster, key], options) {
-      const { database } = valuesOf(options);
-      context.show(await context.call('POST /clusters/{cluster}/keys/delete', { cluster, key, database }), 'OK');
-    },
-  },
 ];
+
+export const expireOneKey: PlatformVerb['run'] = async (context, [cluster, key, seconds], options) => {
+  const { database } = valuesOf(options);
+  context.show(await context.call('POST /clusters/{cluster}/keys/expire', { cluster, key, seconds, database }), 'OK');
+};
+
+export const deleteOneKey: PlatformVerb['run'] = async (context, [cluster, key], options) => {
+  const { database } = valuesOf(options);
+  context.show(await context.call('POST /clusters/{cluster}/keys/delete', { cluster, key, database }), 'OK');
+};
 
 function rowOf({ bytes, database, key, ttlMs, type }: KeyFacts) {
   const expires = ttlMs === null ? 'never' : `in ${durationText(ttlMs)}`;

@@ -147,7 +147,11 @@ class TenantClients {
 
   ownLines(list: Reply, client: Command['client'], tenant: Tenant): Buffer {
     const lines = (list as Buffer).toString().split(/(?<=\n)/);
-    return Buffer.from(lines.filter((line) => this.isOf(tenant, client, /^id=(\d+)/.exec(line)?.[1])).join(''));
+    // Only its line tells the tenant of a client at another gateway. The fields at its end are none that a client chooses.
+    const ending = new RegExp(` owed=\\d+ tenant=${tenant.prefix.toString('hex')}(?: password=old)?\n$`);
+    const isOwn = (line: string): boolean =>
+      ending.test(line) || this.isOf(tenant, client, /^id=(\d+)/.exec(line)?.[1]);
+    return Buffer.from(lines.filter(isOwn).join(''));
   }
 
   private isOf({ text }: Tenant, asking: Command['client'], id: string | undefined): boolean {

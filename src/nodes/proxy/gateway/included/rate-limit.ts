@@ -1,14 +1,8 @@
 /**
- * rateLimit: a token bucket for each user.
- *
- * A bucket is stored as the time at which it will be full again. A full one need not be stored at all. A command that finds
- * it empty takes a token of the future, and waits for that. So the commands of a bucket pass in the order of their arrival.
- *
- * Libraries do not repeat a refused command: BullMQ then takes a finished job for stalled, and runs it again. A gateway does
- * not read on from a client whose command waits, so the wait grows with the number of connections and not with their pipelines.
+ * rateLimit: a token bucket for each user, as in parts/acl/rate.ts, but with a burst of any size. A full one is not stored at all.
  */
 import { CacheError, realClock, realTimers } from '../../../../base';
-import { commands, type CommandSpec } from '../../../../commands';
+import { DELAY_MS_MAX, DELAY_MS_MIN, isNameFreeOfRate } from '../../../../parts/acl';
 import { ReplyError } from '../../../../resp';
 import type { Command, Middleware } from '../middleware';
 
@@ -20,14 +14,7 @@ export interface RateLimitOptions {
   readonly by?: (command: Command) => string | number | null;
 }
 
-/** A client could not connect if these were refused, or would go on as the wrong user or in the wrong database. */
-const FREE = /^(?:AUTH|HELLO|SELECT|INFO|WATCH|UNWATCH|[PS]?UNSUBSCRIBE|CLIENT (?:SETINFO|SETNAME|TRACKING|CACHING))$/;
-const IS_FREE = commands.all.map(({ name }) => FREE.test(name));
 const SWEEP_SIZE_MIN = 1000;
-/** A command that would wait longer is refused. The locks of job queues last about 30 s, and are renewed after half of that. */
-export const DELAY_MS_MAX = 10_000;
-/** No timer is shorter, so a shorter wait is left to the next commands. */
-export const DELAY_MS_MIN = 1;
 
 /**
  * Middleware that delays the commands beyond a rate, and refuses those that would wait for over 10 s. Each gateway and each worker counts by itself.
@@ -49,7 +36,7 @@ export function rateLimit(options: RateLimitOptions): Middleware {
   const fullAtMs = new Map<string | number, number>();
   let sweepSize = SWEEP_SIZE_MIN;
   return (command, next, send) => {
-    const bucket = FREE.test(command.name) ? null : by(command);
+    const bucket = isNameFreeOfRate(command.name) ? null : by(command);
     if (bucket === null) return next(command);
     const nowMs = realClock.monotonicMs();
     const owedMs = Math.max(0, (fullAtMs.get(bucket) ?? 0) - nowMs);
@@ -67,10 +54,6 @@ export function rateLimit(options: RateLimitOptions): Middleware {
 
 function delayWithoutGateway(waitMs: number): Promise<void> {
   return new Promise((resolve) => realTimers.after(waitMs, resolve, true));
-}
-
-export function isFreeOfRate({ id }: CommandSpec): boolean {
-  return IS_FREE[id];
 }
 
 function userOf({ user }: Command): string {

@@ -11,7 +11,7 @@ export interface TenantLimits {
   readonly perSecond?: number | undefined;
   /** The size of one command, or of all commands of a transaction. */
   readonly requestBytes?: number | undefined;
-  /** How long one script may run. The default is 1,000. */
+  /** How long one script may run, also one that has written. Without it, only a script that has written nothing is ended, after 1,000 ms. */
   readonly scriptMs?: number | undefined;
 }
 

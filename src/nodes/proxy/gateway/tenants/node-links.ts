@@ -1,29 +1,29 @@
 /**
  * NodeLinks: the gateway's side of SLOTCACHE TENANTS. It has one connection to each data node.
  *
- * In a *round*, all nodes learn which tenants to count, the masters report what has changed, and then they get the ceilings
- * that follow from all reports. If a tenant seems to exceed its limit, they report twice; stored-bytes.ts says why.
- * Replicas only count, so that a new master knows its tenants at once.
+ * In a *round*, all nodes learn which tenants to count and their limits, and the masters report what has changed. The nodes
+ * keep the limits themselves, so the reports are only shown. Replicas are told too, so that a new master knows its tenants at once.
+ *
+ * Servers without config servers cannot tell each other what their tenants have. So these links pass that on.
  *
  * A node forgets what it was told when the connection ends. So a link is replaced whenever its node changes its role, and
  * a new link is told everything.
  */
 import { within } from '../../../../base';
 import { IDLE, ONLY_COUNTED, REMOVED } from '../../../../parts/tenants';
-import { decodeReply, type CommandArgument } from '../../../../resp';
+import { decodeReply, type CommandArgument, type PushReply, type ReplyParser } from '../../../../resp';
 import type { Member } from '../../../../slots';
 import type { ProxyNode } from '../../proxy-node';
 import { loginOf } from '../../servers/link';
 import { errorTextOf, isError } from '../../servers/replies';
 import { SideLink } from '../../servers/side-link';
-import type { Claim, Count } from './stored-bytes';
 import type { TenantState } from './tenant-state';
 
-/** A round does not wait longer for a master. Its last report is shown meanwhile, but causes no eviction. */
+/** A round does not wait longer for a master. Its last report is shown meanwhile. */
 const ANSWER_MS_MAX = 500;
 const TENANTS_PER_REQUEST = 500;
-/** Without an excess, a ceiling is sent again only when it has changed by this share of the limit. */
-const STEP_SHARE = 1 / 128;
+/** A data node of 0.6.0 takes a ceiling with each limit. With this one, it keeps only its own keys to the limit. */
+const NO_CEILING = 2 ** 52;
 const NO_REPORT = -1;
 const NOT_OURS = /^(?:ERR unknown|NOPERM)/i;
 /** A server that does not know the command may be upgraded. */
@@ -39,7 +39,8 @@ interface Tenants {
 
 class NodeLink {
   readonly link: SideLink;
-  readonly told = new Map<TenantState, Claim>();
+  /** The limit of each tenant, or ONLY_COUNTED. */
+  readonly told = new Map<TenantState, number>();
   /** The first round of the node that is not reported yet. */
   round = 0;
   hasReported = false;
@@ -48,12 +49,22 @@ class NodeLink {
   /** The error with which the server has refused to count, and when. */
   refusal: { readonly text: string; readonly atMs: number } | null = null;
 
+  /** @param relay takes what the server says to the others; null if it needs no such help */
   constructor(
     node: ProxyNode,
     readonly member: Member,
     readonly group: number,
+    relay: ((report: string) => void) | null,
   ) {
-    this.link = new SideLink(node, member, { greeting: loginOf(node, 2, member), hasHeartbeat: true });
+    const pushed = ({ buffer, end, start }: ReplyParser): boolean => {
+      relay?.(String((decodeReply(buffer, start, end) as PushReply).values[0]));
+      return false;
+    };
+    this.link = new SideLink(node, member, {
+      greeting: loginOf(node, relay ? 3 : 2, member),
+      hasHeartbeat: true,
+      pushed,
+    });
     this.link.request(['SLOTCACHE', 'LINK']);
   }
 
@@ -62,15 +73,15 @@ class NodeLink {
   }
 
   /** Returns the last reply. @param since NO_REPORT, or a round */
-  tell(claims: readonly (readonly [TenantState, Claim])[], since: number): Promise<Buffer> {
+  tell(claims: readonly (readonly [TenantState, number])[], since: number): Promise<Buffer> {
     return new Promise((resolve) => {
       for (let at = 0; at === 0 || at < claims.length; at += TENANTS_PER_REQUEST) {
         const isLast = at + TENANTS_PER_REQUEST >= claims.length;
         const words: CommandArgument[] = ['SLOTCACHE', 'TENANTS', isLast ? since : NO_REPORT];
-        for (const [tenant, claim] of claims.slice(at, at + TENANTS_PER_REQUEST)) {
-          words.push(tenant.prefix, claim.limit, claim.ceiling);
-          if (claim.limit < 0) this.told.delete(tenant);
-          else this.told.set(tenant, claim);
+        for (const [tenant, limit] of claims.slice(at, at + TENANTS_PER_REQUEST)) {
+          words.push(tenant.prefix, limit, NO_CEILING);
+          if (limit < 0) this.told.delete(tenant);
+          else this.told.set(tenant, limit);
         }
         this.link.request(words, isLast ? resolve : undefined);
       }
@@ -84,10 +95,8 @@ export class NodeLinks {
   private readonly links = new Map<string, NodeLink>();
   /** The tenants of which the nodes must hear in the next round. */
   private due = new Set<TenantState>();
-  /** The tenants whose reports have come since the last round. */
-  private readonly reported: TenantState[] = [];
-  /** The groups that have answered in the last round, and those of them that were trusted, as a text to compare. */
-  private lastGroups = '';
+  /** The tenants whose sums may be outdated. */
+  private readonly reported = new Set<TenantState>();
   private last = Promise.resolve();
   private next: Promise<void> | null = null;
   private isStopped = false;
@@ -113,7 +122,7 @@ export class NodeLinks {
 
   /** Makes all gateways close the clients of a tenant. */
   announceRemoval(tenant: TenantState): void {
-    for (const link of this.usable) if (link.isMaster) void link.tell([[tenant, codeAsClaim(REMOVED)]], NO_REPORT);
+    for (const link of this.usable) if (link.isMaster) void link.tell([[tenant, REMOVED]], NO_REPORT);
   }
 
   stop(): void {
@@ -125,41 +134,18 @@ export class NodeLinks {
   }
 
   private async round(): Promise<void> {
-    const { node, tenants } = this;
-    const startMs = node.beginTurn();
+    const { due, node, reported, tenants } = this;
     const opened = this.followView();
-    const { due } = this;
     this.due = new Set();
-    const heard = await this.askEach(this.usable, (link) => (opened.includes(link) ? tenants.active : due));
+    const answers = this.usable.flatMap((link) => this.ask(link, opened.includes(link) ? tenants.active : due) ?? []);
+    if (answers.length > 0)
+      await within(node.world.timers, ANSWER_MS_MAX, 'a round', Promise.all(answers)).catch(() => undefined);
     const masters = [...this.links.values()].filter(({ isMaster }) => isMaster);
     const refusing = masters.find(({ refusal }) => refusal !== null);
     this.obstacle = refusing === undefined ? null : `${refusing.member.id} answers: ${refusing.refusal!.text}`;
-    let trusted = heard.filter(({ isDoubtful }) => !isDoubtful);
-    const changed = new Set([...due, ...this.reported.splice(0)]);
-    const groups = groupsText(heard, trusted);
-    if (groups !== this.lastGroups) for (const tenant of tenants.all.values()) changed.add(tenant);
-    const suspects = [...changed].filter(({ bytesMax, stored }) => stored.reportedBytes > bytesMax);
-    const firstReports = new Map(suspects.map((tenant) => [tenant, new Map(tenant.stored.byGroup)]));
-    if (suspects.length > 0) trusted = (await this.askEach(trusted, () => [])).filter(({ isDoubtful }) => !isDoubtful);
-    this.lastGroups = groupsText(heard, trusted);
     const isMoving = masters.some(({ isDoubtful }) => isDoubtful);
-    const count: Count = { trusted: trusted.map(({ group }) => group), isMoving, startMs, endMs: node.beginTurn() };
-    for (const tenant of changed) tenant.stored.addUp(tenant.bytesMax, count, firstReports.get(tenant) ?? null);
-    // A ceiling has a meaning only together with a report, and the node may have forgotten the tenant since an older one.
-    await this.answered(heard.map((link) => this.sendCeilings(link, changed, masters.length)));
-  }
-
-  /** Returns the masters that have reported in time. */
-  private async askEach(links: NodeLink[], tenantsOf: (link: NodeLink) => Iterable<TenantState>): Promise<NodeLink[]> {
-    const heard = new Set<NodeLink>();
-    await this.answered(links.map((link) => this.ask(link, tenantsOf(link))?.then(() => heard.add(link)) ?? null));
-    return links.filter((link) => heard.has(link) && !link.link.isClosed);
-  }
-
-  private async answered(requests: readonly (Promise<unknown> | null)[]): Promise<void> {
-    const awaited = requests.filter((each) => each !== null);
-    if (awaited.length > 0)
-      await within(this.node.world.timers, ANSWER_MS_MAX, 'a round', Promise.all(awaited)).catch(() => undefined);
+    for (const tenant of reported) tenant.addUpGroups(isMoving);
+    if (!isMoving) reported.clear();
   }
 
   /** Returns the links that it has opened. */
@@ -177,26 +163,36 @@ export class NodeLinks {
       if (!groups.some((each) => each.id === group)) this.forgetGroup(group);
     }
     const added = [...members.values()].filter(({ member }) => !links.has(member.id));
-    for (const { id, member } of added) links.set(member.id, new NodeLink(node, member, id));
+    const relays = !node.isFollower && groups.length > 1;
+    for (const { id, member } of added) {
+      const relay = relays && member.role === 'master' ? (report: string) => this.passOn(member, report) : null;
+      links.set(member.id, new NodeLink(node, member, id, relay));
+    }
+    // Each server then reports all that it has, which a new link needs.
+    for (const { isMaster, link } of relays && added.length > 0 ? this.usable : [])
+      if (isMaster) link.request(['SLOTCACHE', 'USAGE', groups.length]);
     return added.map(({ member }) => links.get(member.id)!);
+  }
+
+  private passOn(sender: Member, report: string): void {
+    for (const { isMaster, link, member } of this.usable)
+      if (isMaster && member !== sender) link.request(['SLOTCACHE', 'USAGE', sender.id, report]);
   }
 
   private forgetGroup(group: number): void {
     for (const tenant of this.tenants.all.values()) {
-      tenant.stored.byGroup.delete(group);
-      this.reported.push(tenant);
+      tenant.byGroup.delete(group);
+      this.reported.add(tenant);
     }
   }
 
-  /** Names new and idle tenants, and asks a master for its report. Returns null if nobody should wait for the answer. */
+  /** Tells what has changed, and asks a master for its report. Returns null if nobody should wait for the answer. */
   private ask(link: NodeLink, tenants: Iterable<TenantState>): Promise<void> | null {
-    const claims: [TenantState, Claim][] = [];
+    const claims: [TenantState, number][] = [];
     for (const tenant of tenants) {
-      const isActive = this.tenants.active.has(tenant);
-      const limit = link.told.get(tenant)?.limit;
-      const hasLostLimit = limit !== ONLY_COUNTED && tenant.limits.bytes === undefined;
-      if (isActive && (limit === undefined || hasLostLimit)) claims.push([tenant, codeAsClaim(ONLY_COUNTED)]);
-      else if (!isActive && limit !== undefined) claims.push([tenant, codeAsClaim(IDLE)]);
+      const limit = tenant.limits.bytes === undefined ? ONLY_COUNTED : Math.floor(tenant.bytesMax);
+      const claim = this.tenants.active.has(tenant) ? limit : IDLE;
+      if (claim !== (link.told.get(tenant) ?? IDLE)) claims.push([tenant, claim]);
     }
     const asks = link.isMaster && link.link.silentMs < ANSWER_MS_MAX;
     if (!asks && claims.length === 0) return null;
@@ -212,11 +208,11 @@ export class NodeLinks {
     for (let at = 0; at < rows.length; at += 6) {
       const tenant = this.tenants.stateOf(String(rows[at]));
       if (tenant === null) continue;
-      const { byGroup } = tenant.stored;
-      const [keys, bytes, addedBytes, evictedKeys, removals] = rows.slice(at + 1, at + 6);
+      const { byGroup } = tenant;
+      const [keys, bytes, , evictedKeys, removals] = rows.slice(at + 1, at + 6);
       if (removals > (byGroup.get(link.group)?.removals ?? Infinity)) tenant.removed();
-      byGroup.set(link.group, { keys, bytes, addedBytes, evictedKeys, removals });
-      this.reported.push(tenant);
+      byGroup.set(link.group, { keys, bytes, evictedKeys, removals });
+      this.reported.add(tenant);
     }
     link.round = round;
     link.isDoubtful = isDoubtful === 1;
@@ -229,28 +225,4 @@ export class NodeLinks {
       link.refusal = { text: text.slice(0, 80), atMs: this.node.world.clock.monotonicMs() };
     link.link.close();
   }
-
-  private sendCeilings(link: NodeLink, tenants: Iterable<TenantState>, groups: number): Promise<void> | null {
-    const claims: [TenantState, Claim][] = [];
-    for (const tenant of tenants) {
-      const told = link.told.get(tenant);
-      if (told === undefined || tenant.limits.bytes === undefined) continue;
-      const claim = tenant.stored.claimFor(tenant.bytesMax, link.group, groups);
-      const stepBytes = claim.isExceeded || told.isExceeded ? 0 : claim.limit * STEP_SHARE;
-      if (claim.limit !== told.limit || Math.abs(claim.ceiling - told.ceiling) > stepBytes)
-        claims.push([tenant, claim]);
-    }
-    if (claims.length === 0) return null;
-    const isSilent = link.link.silentMs >= ANSWER_MS_MAX;
-    const answer = link.tell(claims, NO_REPORT).then((reply) => this.take(link, reply, false));
-    return isSilent ? null : answer;
-  }
-}
-
-function codeAsClaim(code: number): Claim {
-  return { limit: code, ceiling: 0, isExceeded: false };
-}
-
-function groupsText(...lists: (readonly NodeLink[])[]): string {
-  return lists.map((links) => links.map(({ group }) => group)).join(';');
 }

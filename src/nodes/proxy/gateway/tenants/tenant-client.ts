@@ -3,12 +3,12 @@
  */
 import { decodeUtf8 } from '../../../../base';
 import { FLAG_DENYOOM, FLAG_READONLY, type CommandSpec } from '../../../../commands';
+import { isFreeOfRate } from '../../../../parts/acl';
 import { ReplyError } from '../../../../resp';
 import { LATE_MS } from '../../clients/presence';
 import type { Session } from '../../clients/session';
 import type { ProxyNode } from '../../proxy-node';
 import { isScript } from '../../servers/outcomes';
-import { DELAY_MS_MIN, isFreeOfRate } from '../included/rate-limit';
 import type { Owner, TenantLimits } from './limits';
 import type { TenantState } from './tenant-state';
 
@@ -65,9 +65,7 @@ export class TenantClient {
     const tenant = this.tenant!;
     const waitMs = this.waitMsOf(spec);
     if (tenant.announced !== null || waitMs > 0 || this.refusalOf(spec, bytes, waitMs) !== null) return false;
-    if (this.needsCount(spec)) return false;
     tenant.countCommand(isFreeOfRate(spec), this.node.beginTurn());
-    this.notePassed(spec, bytes);
     return true;
   }
 
@@ -79,18 +77,6 @@ export class TenantClient {
     if (refusal !== null) throw new ReplyError(refusal);
     this.tenant.countCommand(isFreeOfRate(spec), this.node.beginTurn());
     return waitMs;
-  }
-
-  /** Whether a command must wait until the bytes of its tenant in all groups are counted anew. */
-  needsCount(spec: CommandSpec): boolean {
-    return needsMemory(spec) && this.tenant?.stored.needsCount(this.node.beginTurn()) === true;
-  }
-
-  /** Must be called when a command that `admit` has counted is passed on. */
-  notePassed(spec: CommandSpec, bytes: number): void {
-    const stored = this.tenant?.stored;
-    if (needsMemory(spec)) stored?.noteWrite(bytes);
-    if (needsMemory(spec) ? isScript(spec) : spec.isWrite) stored?.noteDeletion(this.node.beginTurn());
   }
 
   /**
@@ -108,8 +94,7 @@ export class TenantClient {
   }
 
   private waitMsOf(spec: CommandSpec): number {
-    const waitMs = isFreeOfRate(spec) ? 0 : this.tenant!.waitMs(this.node.beginTurn());
-    return waitMs < DELAY_MS_MIN ? 0 : waitMs;
+    return isFreeOfRate(spec) ? 0 : this.tenant!.waitMs(this.node.beginTurn());
   }
 
   private refusalOf(spec: CommandSpec, bytes: number, waitMs: number): string | null {

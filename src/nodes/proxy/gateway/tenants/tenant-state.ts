@@ -2,12 +2,11 @@
  * TenantState: what one gateway knows of one tenant. That is its limits, its clients and commands here, and what each group
  * has reported of its keys.
  */
-import { SECOND_MS } from '../../../../base';
+import { sum } from '../../../../base';
+import { DELAY_MS_MAX, Rate } from '../../../../parts/acl';
 import { LIMIT_NAMES, limitIn, overLimit, ScriptLimit, type LimitName } from '../../../../parts/tenants';
 import type { Session } from '../../clients/session';
-import { DELAY_MS_MAX } from '../included/rate-limit';
 import { checkedLimits, type Owner, type TenantLimits } from './limits';
-import { StoredBytes } from './stored-bytes';
 
 /** What a tenant uses. Keys and bytes are those of all groups, and the other counts are those of one gateway. */
 export interface TenantUsage {
@@ -16,7 +15,7 @@ export interface TenantUsage {
   readonly bytes: number;
   /** The same bytes, by the number of the group. */
   readonly bytesByGroup: Readonly<Record<number, number>>;
-  /** The keys that were evicted for its own limit, since the masters began to count. */
+  /** Its keys that were evicted, since the masters began to count. */
   readonly evictedKeys: number;
   readonly connections: number;
   readonly commands: number;
@@ -26,6 +25,10 @@ export interface TenantUsage {
   readonly limits: TenantLimits;
 }
 
+/** What the master of a group has reported of a tenant. */
+export type Stored = Readonly<Record<'keys' | 'bytes' | 'evictedKeys' | 'removals', number>>;
+
+/** Unless `scriptMs` is given, these two apply only to a script that has written nothing. */
 const SCRIPT_MS = 1000;
 /** Without any limits, a script is ended only when it is clearly endless. */
 const UNLIMITED_SCRIPT_MS = 20_000;
@@ -53,21 +56,22 @@ export class TenantState {
   activeMs = -Infinity;
   /** It resolves when the data nodes know the limit of bytes. Null if no command needs to wait for that. */
   announced: Promise<void> | null = null;
-  readonly stored = new StoredBytes();
+  readonly byGroup = new Map<number, Stored>();
+  /** The sums of all groups. While slots move, they stay as they were, or are those of the largest group. */
+  readonly stored = { keys: 0, bytes: 0, evictedKeys: 0 };
 
   private ofLogin: TenantLimits | null = null;
   private limitsMs = -Infinity;
   /** With what the program is asked for the limits. */
   private limitsOf: Owner['limitsOf'] = null;
   private user = '';
-  /** When its token bucket will be full again. */
-  private fullAtMs = 0;
+  private readonly rate = new Rate();
 
   constructor(readonly prefix: string) {}
 
   get usage(): TenantUsage {
-    const { commands, limits, prefix, refusals, sessions } = this;
-    const { byGroup, bytes, evictedKeys, keys } = this.stored;
+    const { byGroup, commands, limits, prefix, refusals, sessions } = this;
+    const { bytes, evictedKeys, keys } = this.stored;
     return {
       prefix,
       keys,
@@ -84,6 +88,14 @@ export class TenantState {
   /** The limit of bytes, as a number that a data node takes. */
   get bytesMax(): number {
     return Math.min(LONGEST / 2, this.limits.bytes ?? Infinity);
+  }
+
+  addUpGroups(isMoving: boolean): void {
+    const { stored } = this;
+    for (const name of ['keys', 'bytes', 'evictedKeys'] as const) {
+      const parts = Array.from(this.byGroup.values(), (each) => each[name]);
+      stored[name] = isMoving ? Math.max(stored[name], ...parts) : sum(parts);
+    }
   }
 
   /** The newest login decides for all connections of the tenant. */
@@ -117,7 +129,9 @@ export class TenantState {
     this.limitsMs = nowMs;
     const ms = Math.min(LONGEST, Math.ceil(this.limits.scriptMs ?? (hasLimits ? SCRIPT_MS : UNLIMITED_SCRIPT_MS)));
     this.takesTurns = hasLimits && ms < LONGEST;
-    this.scriptLine = new ScriptLimit(Buffer.from(this.prefix).toString('hex'), ms, this.takesTurns).callerLine;
+    const owner = Buffer.from(this.prefix).toString('hex');
+    const endsWriters = (this.limits.scriptMs ?? Infinity) < Infinity;
+    this.scriptLine = new ScriptLimit(owner, ms, this.takesTurns, endsWriters).callerLine;
     return this.limits.bytes !== bytes;
   }
 
@@ -129,10 +143,9 @@ export class TenantState {
     return null;
   }
 
-  /** How long the next command must wait for the rate. The token bucket is that of rate-limit.ts. */
+  /** How long the next command must wait for the rate. */
   waitMs(nowMs: number): number {
-    const { perSecond = Infinity } = this.limits;
-    return perSecond === Infinity ? 0 : this.fullAtMs - nowMs + SECOND_MS / perSecond - SECOND_MS;
+    return this.rate.waitMs(this.limits.perSecond ?? Infinity, nowMs);
   }
 
   /** The error reply to a command of this size that would have to wait for so long; else null. */
@@ -147,7 +160,7 @@ export class TenantState {
   /** @param isFree the rate does not apply to the command */
   countCommand(isFree: boolean, nowMs: number): void {
     const { perSecond = Infinity } = this.limits;
-    if (perSecond < Infinity && !isFree) this.fullAtMs = Math.max(this.fullAtMs, nowMs) + SECOND_MS / perSecond;
+    if (perSecond < Infinity && !isFree) this.rate.take(perSecond, nowMs);
     this.commands++;
   }
 

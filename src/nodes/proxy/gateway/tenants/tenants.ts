@@ -28,6 +28,7 @@ export class Tenants {
   readonly active = new Set<TenantState>();
   /** Whether the usage is needed although no tenant is active, as for metrics. */
   isWatched = false;
+  private keepsLinks = false;
   private readonly links: NodeLinks;
   private readonly cancel: () => void;
 
@@ -70,13 +71,13 @@ export class Tenants {
       : overLimit(name, `needs data nodes of slotcache 0.5 or later, but ${obstacle}`, 'ERR');
   }
 
-  /** Resolves when the masters know the result of a count that begins after this call. */
-  count(tenant: TenantState): Promise<void> {
-    this.links.changed(tenant);
-    return this.links.sync();
+  /** From now on the links stay open, because the servers add up a cache through them. */
+  keepLinks(): void {
+    if (!this.keepsLinks) void this.links.sync();
+    this.keepsLinks = true;
   }
 
-  /** A new master must soon get its ceilings. */
+  /** A new master must soon get the limits. */
   viewChanged(): void {
     if (this.active.size > 0) void this.links.sync();
   }
@@ -125,7 +126,7 @@ export class Tenants {
 
   private tick(): void {
     const nowMs = this.node.world.clock.monotonicMs();
-    let isNeeded = this.isWatched || this.active.size > 0;
+    let isNeeded = this.isWatched || this.keepsLinks || this.active.size > 0;
     for (const tenant of this.all.values()) {
       const idleMs = nowMs - tenant.activeMs;
       isNeeded ||= tenant.sessions.size > 0;

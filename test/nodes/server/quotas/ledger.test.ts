@@ -27,7 +27,7 @@ async function open(changes: object = {}, dir = makeFolder()) {
   const { port } = (await node.listen({ host: '127.0.0.1', port: 0 })) as { port: number };
   const client = await connect(`redis://127.0.0.1:${port}`);
   const count = async (prefix: string) => {
-    const account = node.ensureQuotas().count(prefix)!;
+    const account = node.ensureQuotas().tenants.count(prefix)!;
     await until(() => account.isComplete);
     return account;
   };
@@ -49,7 +49,7 @@ async function open(changes: object = {}, dir = makeFolder()) {
 test('strings and packed collections are counted exactly, under random commands', async () => {
   const { client, node, trueTotalsOf } = await open({ 'value-compression': 'yes' });
   const random = new Random(1);
-  const accounts = ['k', '{a}', 'b:'].map((prefix) => node.ensureQuotas().count(prefix)!);
+  const accounts = ['k', '{a}', 'b:'].map((prefix) => node.ensureQuotas().tenants.count(prefix)!);
   for (let round = 0; round < rounds(30, 300); round++) {
     await client.pipeline(
       Array.from({ length: 200 }, () => {
@@ -71,7 +71,7 @@ test('strings and packed collections are counted exactly, under random commands'
     node.keyspace.compression.catchUp(0);
     if (!accounts.every(({ isComplete }) => isComplete))
       await until(() => accounts.every(({ isComplete }) => isComplete));
-    for (const account of accounts) expect(account).toMatchObject(trueTotalsOf(account.prefix));
+    for (const account of accounts) expect(account).toMatchObject(trueTotalsOf(account.name));
   }
 });
 
@@ -89,9 +89,9 @@ test('a census gives the totals of its end, while keys come and go around it', a
   // Only this test continues the census, one page at a time.
   node.periodicWork.stop();
   const { census } = node.ensureQuotas().ledger;
-  const accounts = ['a:', '{b}:'].map((prefix) => node.quotas!.count(prefix)!);
+  const accounts = ['a:', '{b}:'].map((prefix) => node.quotas!.tenants.count(prefix)!);
   for (census.begin(); census.isRunning; census.run(() => true)) await change(20);
-  for (const account of accounts) expect(account).toMatchObject(trueTotalsOf(account.prefix));
+  for (const account of accounts) expect(account).toMatchObject(trueTotalsOf(account.name));
 });
 
 test('large collections are charged to their tenant, and give it all back, also during saves', async () => {
@@ -136,7 +136,7 @@ test('a census is not misled by uneven elements, and may stop between collection
   await client.command('ZADD', '{t}:z', ...members.flat());
   await client.pipeline(Array.from({ length: 50 }, (_, i) => ['SADD', `{t}:${i}`, 'v'.repeat(100)]));
   node.periodicWork.stop();
-  const account = node.ensureQuotas().count('{t}:')!;
+  const account = node.ensureQuotas().tenants.count('{t}:')!;
   const { census } = node.quotas!.ledger;
   let steps = 0;
   for (census.begin(); census.isRunning; census.run(() => true)) steps++;
@@ -181,7 +181,7 @@ test('a census loses a value that it has counted, and that is freed after its en
   node.periodicWork.stop();
   node.periodicWork.hurry = node.periodicWork.catchUp = () => undefined;
   await client.command('SADD', '{t}:set', ...Array.from({ length: 5000 }, (_, i) => `member ${i}`));
-  const account = node.ensureQuotas().count('{t}:')!;
+  const account = node.ensureQuotas().tenants.count('{t}:')!;
   const { census } = node.quotas!.ledger;
   census.begin();
   census.run(() => true);
