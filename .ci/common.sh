@@ -10,7 +10,7 @@ done
 tools=$(mktemp -d)
 # Some daemons run as another user.
 chmod 755 "$tools"
-touch "$tools"/{steps,files,failures}
+touch "$tools"/{steps,files,failures,counts}
 export SLOTCACHE_SKIPS=listed SLOTCACHE_TIMES=$tools/files
 # The programs keep their compiled code here.
 export CACHE_DIRECTORY=$tools
@@ -27,6 +27,7 @@ summarize() {
   [[ ! -s $tools/failures ]] || status=1
   cat "$tools/failures"
   printf '\nThe steps:\n%s\n' "$(cat "$tools/steps")"
+  awk '{ p += $1; f += $3; s += $5 } END { if (NR) printf "\n%d passed, %d failed, %d skipped\n", p, f, s }' "$tools/counts"
   rm -rf "$tools"
   echo "$( ((status == 0)) && echo Passed || echo FAILED) after $((SECONDS / 60)) min $((SECONDS % 60)) s"
   exit $status
@@ -45,6 +46,7 @@ step() {
   "$@" &>"$output" &
   tail -n +1 -f -s 0.2 --pid=$! "$output"
   wait $! || status=$?
+  grep -xE '[0-9]+ passed, [0-9]+ failed, [0-9]+ skipped' "$output" >>"$tools/counts" || true
   printf '%7d s  %s%s\n' $((SECONDS - start)) "$title" "$( ((status == 0)) || echo ': FAILED')" >>"$tools/steps"
   ((status == 0)) || printf '\n=== FAILED: %s\n%s\n' "$title" "$(tail -n $REPEATED_LINES "$output")" >>"$tools/failures"
 }

@@ -121,8 +121,9 @@ export class SummaryReporter {
     if (this.failures.length > 0) console.log(`Failed tests:\n${this.failures.join('\n')}\n`);
   }
 
-  countLine() {
+  countLine(isOnlyLoaded) {
     const { passed, failed, skipped } = this.counts;
+    if (isOnlyLoaded && failed === 0) return `The files that were only loaded declare ${skipped} tests.`;
     return `${passed} passed, ${failed} failed, ${skipped} skipped`;
   }
 }

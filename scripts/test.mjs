@@ -28,7 +28,9 @@ if (process.env.SLOTCACHE_SKIPS === 'listed')
 reporter.printSummary();
 if (failedSteps.length > 0) console.log(`FAILED: ${failedSteps.join(', ')}`);
 // A process that a failed test has left behind must not keep the run from ending.
-process.stdout.write(`${reporter.countLine()}\n`, () => process.exit(failedSteps.length > 0 ? 1 : 0));
+process.stdout.write(`${reporter.countLine(options.mode === 'loading')}\n`, () =>
+  process.exit(failedSteps.length > 0 ? 1 : 0),
+);
 
 async function buildAndTest() {
   const isBuilt = await step('build', () => node(`scripts/build.mjs --if-stale ${isQuick ? 'code' : 'code tools'}`));

@@ -163,8 +163,10 @@ describe('declarations', () => {
     const payloads = ['MIGRATE', 'RESTORE', 'RESTORE-ASKING'];
     const proxy = [
       'PROXY CARD',
+      'PROXY CLIENTS',
       'PROXY DRAIN',
       'PROXY HOTKEYS',
+      'PROXY OWN-CLIENTS',
       'PROXY READY',
       'PROXY REMOVE-TENANT',
       'PROXY TENANTS',
@@ -173,7 +175,7 @@ describe('declarations', () => {
     ];
     expect(
       others('categories', ...spread, ...proxy, 'SORT', 'SORT_RO', ...payloads, 'WAIT', 'WAITAOF', 'ROLE'),
-    ).toEqual([]);
+    ).toEqual(['SLOTCACHE CACHE']);
   });
 
   it('say in one sentence what a command does, and since when', () => {

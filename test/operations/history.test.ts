@@ -36,6 +36,8 @@ const startOn = (disk: SimulatedDisk, more: Settings = {}) => {
 
 async function rewrite(stored: StoredNode): Promise<void> {
   const { persistence } = stored.node;
+  // The node may have begun one by itself.
+  await vi.waitUntil(() => !persistence.rewrites.isBusy, SOON);
   await stored.say('BGREWRITEAOF');
   await vi.waitUntil(
     () =>

@@ -9,7 +9,7 @@ import { DATABASE_VERBS } from './database-verbs';
 import { DUMP_VERBS } from './dump/verbs';
 import { CHECK_VERB, STATUS_VERB } from './status/verbs';
 import { COMPRESSION_VERB, IMPORT_VERB, setMode, START_VERB, stopDualWrite, VERIFY_VERB } from './import/verbs';
-import { KEY_VERBS } from './key-verbs';
+import { KEY_VERBS } from './keys/verbs';
 import { LOCAL_VERBS } from './local-verbs';
 import { MACHINE_VERBS } from './machine-verbs';
 import { MOVE_VERBS } from './move-verbs';

@@ -56,7 +56,7 @@ export const FREE_WORDS: ReadonlySet<string> = new Set(
 export const VALUES: Readonly<Record<string, Value>> = {
   ...each([...FREE_WORDS].join(' '), (i) => `e${i}`),
   ...each('username password clientname connection-name libname libver module-name library-name', (i) => `e${i}`),
-  ...each('proof replicationid address cluster node run-id stream', 'e0'),
+  ...each('proof signature question replicationid address cluster node run-id stream', 'e0'),
   ...each('count limit len num-matches stop end', whole),
   ...each(
     'start offset cursor index index1 db ttl bit numreplicas numlocal min-idle-time min-match-len slot slots',

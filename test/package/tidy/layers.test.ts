@@ -89,6 +89,7 @@ const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/cache/options.ts': 'recognises a test runner, and emits a warning of the process',
   'src/cache/relay.ts': 'asks which system this is',
   'src/cache/remote.ts': 'reads the variables that name a server',
+  'src/cache/declaration.ts': 'emits a warning of the process',
   'src/cache/values.ts': 'emits a warning of the process',
   'src/base/system/addon.ts': 'loads an addon for this platform',
   'src/net/native/tls-addon.ts': 'checks the version of OpenSSL',

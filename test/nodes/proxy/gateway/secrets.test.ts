@@ -3,7 +3,7 @@ import { connect, startGateway, type Middleware } from 'slotcache';
 import type { GatewayOptions } from 'slotcache/proxy';
 import { startServer } from 'slotcache/testing';
 
-/** A gateway without a login of its own, before a server with a password. */
+/** A gateway before a server with a password. */
 async function start(options: Partial<GatewayOptions> = {}) {
   const server = await startServer({ requirepass: 'S3CRET-server', masterauth: 'S3CRET-master' });
   const gateway = await startGateway({ servers: [`redis://:S3CRET-server@127.0.0.1:${server.port}`], ...options });
@@ -14,7 +14,8 @@ async function start(options: Partial<GatewayOptions> = {}) {
 }
 
 test('an application can neither read the passwords of a proxy nor send them elsewhere', async () => {
-  const { gateway, say } = await start({ settings: { 'server-settings': ['*'] } });
+  const { gateway, say } = await start({ settings: { 'server-settings': ['*'], requirepass: 'app' } });
+  await say('AUTH app');
   expect(await say('CONFIG GET * server-password masterauth')).toMatch(/^(?!.*S3CRET).*maxmemory/);
   for (const change of [
     'config-servers 127.0.0.1:1',

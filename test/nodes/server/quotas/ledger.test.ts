@@ -204,5 +204,6 @@ test('a node that keeps files knows its tenants after a restart', async () => {
   first.node.quotas!.review();
   await first.node.stop();
   const { node } = await open({ appendonly: true }, dir);
-  await expect.poll(() => [...node.keyspace.ledger!.accounts.all]).toMatchObject([{ bytes, keys: 1 }]);
+  const tenants = () => [...node.keyspace.ledger!.accounts.all].filter(({ kind }) => kind === 'tenant');
+  await expect.poll(() => tenants().map((each) => [each.bytes, each.keys])).toEqual([[bytes, 1]]);
 });

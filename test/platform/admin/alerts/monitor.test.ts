@@ -179,7 +179,11 @@ test('an alert is pending, fires, and is resolved; the webhook hears of each cha
   await bed.rounds(2);
   expect([bed.states(), bed.webhook]).toEqual([[], ['ServerDown firing', 'ServerDown resolved']]);
   const [ended] = bed.call('GET /alerts/history');
-  expect(ended).toMatchObject({ summary: 'Data node shop-server-1 on h1 does not answer.', business: 'sales' });
+  expect(ended).toMatchObject({
+    summary:
+      'Data node shop-server-1 on h1 does not answer. Run `slotcache clusters log shop shop-server-1` to see why.',
+    business: 'sales',
+  });
   expect(Date.parse(bed.alertmanager.at(-1)![0].endsAt)).toBe(ended.resolvedAtMs);
   expect(bed.log).toEqual([expect.stringContaining('firing'), expect.stringContaining('resolved')]);
 });

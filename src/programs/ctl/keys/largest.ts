@@ -1,15 +1,15 @@
 /**
  * `slotcache keys largest`: analyses a snapshot of each group while it arrives. A replica spares the master, and nothing is stored.
  */
-import { realClock } from '../../base';
-import { backUp } from '../../operations';
-import { bytesText } from '../../parts/documents';
-import { analysisDocument, analysisOptions, Analyzer, merge, type Analysis } from '../../platform/analysis';
-import { EXIT, Failure } from './failure';
-import { checkedAddress, serverAccessOf } from './login';
-import { optionsOf } from './platform/analysis-verbs';
-import { documentText } from './platform/export';
-import { operationOf, type VerbContext, type VerbOptions } from './verb';
+import { realClock } from '../../../base';
+import { backUp } from '../../../operations';
+import { bytesText } from '../../../parts/documents';
+import { analysisDocument, analysisOptions, Analyzer, merge, type Analysis } from '../../../platform/analysis';
+import { EXIT, Failure } from '../failure';
+import { checkedAddress, serverAccessOf } from '../login';
+import { optionsOf } from '../platform/analysis-verbs';
+import { documentText } from '../platform/export';
+import { operationOf, type VerbContext, type VerbOptions } from '../verb';
 
 const SHOWN_SECTIONS = ['Largest keys', 'Prefixes'];
 const ROWS = 20;

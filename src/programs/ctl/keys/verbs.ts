@@ -1,9 +1,9 @@
 /**
  * The verbs for the keys of a cluster. Their steps are loaded when they run, because they need the storage engine.
  */
-import { fail, SERVER_PASSWORD, STANDALONE } from './dump/verbs';
-import { deleteOneKey, expireOneKey } from './platform/key-verbs';
-import type { Heading, Verb } from './verb';
+import { fail, SERVER_PASSWORD, STANDALONE } from '../dump/verbs';
+import { deleteOneKey, expireOneKey } from '../platform/key-verbs';
+import type { Heading, Verb } from '../verb';
 
 const SWEEP_OPTIONS = [
   ['--database <numbers>', 'only the keys of these databases, as in 2 or 0,1 (default: all; for one key: 0)'],
@@ -30,7 +30,7 @@ export const KEY_VERBS: readonly (Heading | Verb)[] = [
       SERVER_PASSWORD,
     ],
     steps: async (context, _words, options) =>
-      (await import('./largest-keys')).showLargestKeys(context, options).catch(fail),
+      (await import('./largest')).showLargestKeys(context, options).catch(fail),
   },
   {
     kind: 'change',
@@ -40,8 +40,7 @@ export const KEY_VERBS: readonly (Heading | Verb)[] = [
       "delete the keys that match, as in 'cart:*': it shows them first, goes gently, and prints the undo. On the platform, give a cluster and one key instead",
     options: SWEEP_OPTIONS,
     withAllArguments: deleteOneKey,
-    steps: async (context, _words, options) =>
-      (await import('./key-sweep')).sweepKeys(context, null, options).catch(fail),
+    steps: async (context, _words, options) => (await import('./sweep')).sweepKeys(context, null, options).catch(fail),
   },
   {
     kind: 'change',
@@ -52,6 +51,6 @@ export const KEY_VERBS: readonly (Heading | Verb)[] = [
     options: SWEEP_OPTIONS,
     withAllArguments: expireOneKey,
     steps: async (context, _words, options) =>
-      (await import('./key-sweep')).sweepKeys(context, context.args[1], options).catch(fail),
+      (await import('./sweep')).sweepKeys(context, context.args[1], options).catch(fail),
   },
 ];

@@ -1,13 +1,13 @@
 /**
  * The steps of `slotcache keys delete` and `keys expire`. They record their keys as a restore does, so the undo touches no others.
  */
-import { periodMs, periodRule, SECOND_MS, shownWord, sum } from '../../base';
-import { hasKeys, KeySweep, RestoreRecord, secondText } from '../../operations';
-import { countText, shellWord } from '../../parts/documents';
-import { choiceOf } from './dump/choice';
-import { askForPassword, membersOf, targetOf } from './dump/steps';
-import { EXIT, Failure } from './failure';
-import { valuesOf, type VerbContext, type VerbOptions } from './verb';
+import { periodMs, periodRule, SECOND_MS, shownWord, sum } from '../../../base';
+import { hasKeys, KeySweep, RestoreRecord, secondText } from '../../../operations';
+import { countText, shellWord } from '../../../parts/documents';
+import { choiceOf } from '../dump/choice';
+import { askForPassword, membersOf, targetOf } from '../dump/steps';
+import { EXIT, Failure } from '../failure';
+import { valuesOf, type VerbContext, type VerbOptions } from '../verb';
 
 /** @param time null deletes the keys */
 export async function sweepKeys(context: VerbContext, time: string | null, options: VerbOptions): Promise<void> {
