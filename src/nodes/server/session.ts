@@ -153,6 +153,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   private postponed: BatchedCommand | null = null;
   /** A client within the process expects its replies at once. */
   private mayDefer: boolean;
+  private hasLeft = false;
   private isReadingPaused = false;
   private hasInputEnded = false;
   /** What the client has sent since it last had taken all replies. */
@@ -268,7 +269,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
       if (this.reply.out !== this.out) this.unmute();
       return true;
     }
-    if (verdict === 0 || !this.mayDefer) return false;
+    if (verdict === 0 || this.hasLeft) return false;
     this.postponed = BatchedCommand.copyOf(args);
     this.reply.out = this.out;
     this.deferral = 'rate';
@@ -675,6 +676,7 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   private runDeferred(): void {
     if (this.deferral === null || this.isLink || this.routedVersion !== null) return;
     if (this.hasGivenUp) return;
+    this.hasLeft = true;
     this.mayDefer = false;
     this.replyMode = REPLY_OFF;
     this.proceed();

@@ -104,7 +104,7 @@ describe.each(Object.entries(KINDS))('%s', (_, kind) => {
       const quotas = server.node.ensureQuotas();
       quotas.tenants.count('k');
       quotas.run(() => false, true);
-      const [account] = keyspace.ledger!.accounts.all;
+      const account = quotas.get('tenant k')!;
       for (let i = 0, bytes = 0; bytes < MIB; bytes += kind(i++)[1].length) say(...kind(i));
       pass();
       const { bytes } = account;

@@ -68,3 +68,10 @@ test('middleware may replace the user of a login', async () => {
   const { say } = await start({ use: [asAda], settings: { user: 'ada on >hers +@all' } });
   expect([await say('AUTH anybody hers'), await say('ACL WHOAMI')]).toEqual(['"OK"', '"ada"']);
 });
+
+test('a gateway without logins of its own demands the password of its servers', async () => {
+  const { gateway, say } = await start();
+  expect(await say('SET k v')).toBe('"OK"');
+  const stranger = connect(`redis://127.0.0.1:${gateway.port}`).then((client) => client.command('GET', 'k'));
+  await expect(stranger).rejects.toThrow('NOAUTH');
+});

@@ -162,7 +162,7 @@ test('a volatile policy keeps the keys without an expiry', async () => {
 });
 
 test.for(['noeviction', 'allkeys-lru'])('no short command takes much memory at once, with %s', async (policy) => {
-  const { as, server, usageOf } = await open({ bytes: 2 * MIB }, { policy });
+  const { as, server, usageOf } = await open({ bytes: 2 * MIB, scriptMs: 60_000 }, { policy });
   const ada = await as('ada');
   await expect(ada.command('SETBIT', 'first', 1e9, 1)).rejects.toThrow(/^OOM the limit 'bytes'/);
   await ada.pipeline(Array.from({ length: 1500 }, (_, i) => ['SADD', 'set', `${i}`.padEnd(1000, 'v')]));

@@ -204,6 +204,6 @@ test('a node that keeps files knows its tenants after a restart', async () => {
   first.node.quotas!.review();
   await first.node.stop();
   const { node } = await open({ appendonly: true }, dir);
-  const tenants = () => [...node.keyspace.ledger!.accounts.all].filter(({ kind }) => kind === 'tenant');
+  const tenants = () => [...node.quotas!.all].filter(({ kind }) => kind === 'tenant');
   await expect.poll(() => tenants().map((each) => [each.bytes, each.keys])).toEqual([[bytes, 1]]);
 });
