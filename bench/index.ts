@@ -60,6 +60,7 @@ import { benchSnapshot } from './snapshot';
 import { benchQuiet } from './snapshot-quiet';
 import { machine, type Options, renderReport, type Report } from './table';
 import { benchTestKit } from './test-kit';
+import { benchTeams } from './teams';
 import { benchTenants } from './tenants';
 import { benchTurns } from './turns';
 import { benchUnusual } from './unusual';
@@ -111,6 +112,7 @@ Questions
   console      the console with 100 clusters and 1,000 simulated nodes: size, first paint, CPU of the browser and of cache-admin
   analysis     speed and memory of the analysis of an RDB file: cachectl and redis-check-rdb
   library      what middleware costs a proxy, and createCache beside lru-cache
+  teams        the CPU for the limits of a user, and how closely it keeps to its memory
   tenants      a tenant beside one that makes mistakes, and the CPU for 10,000 tenants
   shared       openCache with four workers and a trace, beside lru-cache and Keyv with Redis
   shared-costs the CPU of openCache beside the last release and ioredis, and its old values
@@ -211,6 +213,7 @@ const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['turns', benchTurns],
   ['replication', benchReplication],
   ['library', benchLibrary],
+  ['teams', benchTeams],
   ['tenants', benchTenants],
   ['shared', benchShared],
   ['shared-costs', benchSharedCosts],

@@ -8,8 +8,10 @@
 import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import { connect, type Socket } from 'node:net';
-import { BenchError, run } from './processes';
+import { sum } from '../src/base';
+import { BenchError, run, type ServerProcess } from './processes';
 import { CLIENTS } from './redis-benchmark';
+import { median } from './table';
 
 export const KEYS = 8000;
 const VALUE = 'x'.repeat(32);
@@ -43,7 +45,7 @@ export class Lockstep {
     names: string | ((number: number) => string),
     pipeline: number,
     clients = CLIENTS,
-    { keys: keyCount = KEYS, second = 'GET' }: { keys?: number; second?: 'GET' | 'DEL' } = {},
+    { keys: keyCount = KEYS, second = 'GET' }: { keys?: number; second?: 'GET' | 'DEL' | null } = {},
   ): Promise<Lockstep> {
     const keyOf = typeof names === 'string' ? (number: number) => `${names}:${number}` : names;
     const sockets = Array.from({ length: clients }, () => connect({ port, host: '127.0.0.1', noDelay: true }));
@@ -58,6 +60,7 @@ export class Lockstep {
         replyBytes: clients * pipeline * reply.length,
       });
       batches.push(batchOf('+OK\r\n', (key) => `*3\r\n${bulk('SET')}${bulk(key)}${bulk(VALUE)}`));
+      if (second === null) continue;
       batches.push(batchOf(second === 'GET' ? bulk(VALUE) : ':1\r\n', (key) => `*2\r\n${bulk(second)}${bulk(key)}`));
     }
     return new Lockstep(sockets, batches);
@@ -85,6 +88,29 @@ export class Lockstep {
       this.settle(`unexpected reply: ${chunk.toString('latin1', chunk.indexOf('-')).split('\r')[0]}`);
     else if (this.dueBytes === 0) this.settle(null);
   }
+}
+
+/** The median of the CPU of the first side ÷ that of the second, over interleaved rounds. It closes the loads. */
+export async function cpuRatio(
+  sides: readonly { readonly load: Lockstep; readonly servers: readonly ServerProcess[] }[],
+  { batches, rounds, warmUps }: { batches: number; rounds: number; warmUps: number },
+): Promise<number> {
+  for (const { load } of sides) await load.send(warmUps);
+  const ratios: number[] = [];
+  const pids = sides.flatMap(({ servers }) => servers.map(({ pid }) => pid));
+  await onOneCore(pids, async () => {
+    for (let round = 0; round < rounds; round++) {
+      const micros = [];
+      for (const { load, servers } of sides) {
+        const before = sum(servers, (server) => server.cpuMicros());
+        await load.send(batches);
+        micros.push(sum(servers, (server) => server.cpuMicros()) - before);
+      }
+      ratios.push(micros[0] / micros[1]);
+    }
+  });
+  for (const { load } of sides) load.close();
+  return median(ratios);
 }
 
 /** The numbers of the cores on which this process may run. */

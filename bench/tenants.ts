@@ -6,10 +6,10 @@ import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { connect, type Client } from 'slotcache';
 import { MIB } from './gauge';
-import { Lockstep, onOneCore } from './lockstep';
+import { cpuRatio, Lockstep } from './lockstep';
 import { BenchError, scratchDirectory, ServerProcess } from './processes';
 import { CACHE_SERVER, cacheProxy, withSettings } from './programs';
-import { circumstances, figure, median, row, type Options, type Report } from './table';
+import { circumstances, figure, row, type Options, type Report } from './table';
 
 const LIMIT_BYTES = 256 * MIB;
 const SCRIPT_MS = 200;
@@ -142,26 +142,11 @@ async function nodeCosts(): Promise<string[][]> {
       const loads = await Promise.all(
         servers.map(({ port }) => Lockstep.open(port, keyOf, PIPELINE, undefined, { keys: 4 * TENANTS, second })),
       );
-      for (const load of loads) await load.send(2000);
-      const micros = [0, 0];
-      const ratios: number[] = [];
-      await onOneCore(
-        servers.map(({ pid }) => pid),
-        async () => {
-          for (let round = 0; round < ROUNDS; round++) {
-            for (const [side, server] of servers.entries()) {
-              const before = server.cpuMicros();
-              await loads[side].send(200);
-              micros[side] = server.cpuMicros() - before;
-            }
-            ratios.push(micros[0] / micros[1]);
-          }
-        },
-      );
-      for (const load of loads) load.close();
+      const sides = loads.map((load, i) => ({ load, servers: [servers[i]] }));
+      const ratio = await cpuRatio(sides, { warmUps: 2000, rounds: ROUNDS, batches: 200 });
       const kind = second === 'GET' ? 'SET and GET' : 'SET of a new key, and DEL';
       rows.push(
-        row(`CPU of a node with ${figure(TENANTS)} tenants ÷ without: ${kind}`, median(ratios), {
+        row(`CPU of a node with ${figure(TENANTS)} tenants ÷ without: ${kind}`, ratio, {
           must: 1.15,
           aim: 1.05,
         }),

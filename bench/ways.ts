@@ -52,6 +52,7 @@ export async function benchWays(options: Options): Promise<Report> {
     groups: [2, 2],
     proxies: 2,
     configFlags: ['--cluster-clients', 'yes'],
+    proxyFlags: ['--require-middleware', 'no'],
     serverFlags: ['--save', '', '--appendonly', 'yes'],
   });
   const middleware = join(scratchDirectory(), 'tenant.mjs');

@@ -56,14 +56,14 @@ describe.each(['direct', 'cluster'])('a client at a proxy, and a %s client', (wa
     for (const client of [near, far]) await expect(client.command('PING')).rejects.toThrow();
   });
 
-  test('are closed by CLIENT KILL at a proxy, unless it names ids or nobody', async () => {
+  test('are listed by CLIENT LIST at a proxy, and closed by its CLIENT KILL', async () => {
     const { cluster, far, near, open } = await start();
     const operator = await open(cluster.port, 'operator');
-    expect(
-      await operator.command('CLIENT', 'KILL', 'NAME', 'near', 'ID', String(await near.command('CLIENT', 'ID'))),
-    ).toBe(0);
+    const names = String(await operator.command('CLIENT', 'LIST')).match(/(?<= name=)\w+/g);
+    expect(names!.sort()).toEqual(['far', 'near', 'operator']);
     expect(await operator.command('CLIENT', 'KILL', 'USER', 'default', 'NOT-NAME', 'near')).toBe(0);
-    expect(await operator.command('CLIENT', 'KILL', 'USER', 'zoë')).toBe(2);
+    expect(await operator.command('CLIENT', 'KILL', 'ID', String(await near.command('CLIENT', 'ID')))).toBe(1);
+    expect(await operator.command('CLIENT', 'KILL', 'USER', 'zoë')).toBe(1);
     for (const client of [near, far]) await expect(client.command('PING')).rejects.toThrow();
   });
 

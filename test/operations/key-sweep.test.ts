@@ -20,13 +20,18 @@ test('a deletion shows its keys first, and its undo keeps later writes', async (
   expect(printed).toMatch(/^0 3,001 keys of database 0 match, such as "cart:.*deleted 3,001 keys/s);
   expect(await say('DBSIZE', 'SET cart:1 new', 'DEL order:1')).toEqual([1, 'OK', 1]);
   expect(await undo(printed)).toMatch(/^0/);
-  expect(await say('DBSIZE', 'MGET cart:1 cart:2 order:1', 'HGET cart:wide a')).toEqual([3001, ['new', '2', null], '1']);
+  expect(await say('DBSIZE', 'MGET cart:1 cart:2 order:1', 'HGET cart:wide a')).toEqual([
+    3001,
+    ['new', '2', null],
+    '1',
+  ]);
 });
 
 test('an expiry never lengthens a life, and can be undone', async () => {
   const { keys, say, undo } = await open();
   const printed = await keys("expire 'cart:*' 1h");
-  const lives = async () => (await say('TTL cart:1', 'TTL cart:5', 'TTL order:1')).map((ttl) => Math.ceil(Number(ttl) / 60));
+  const lives = async () =>
+    (await say('TTL cart:1', 'TTL cart:5', 'TTL order:1')).map((ttl) => Math.ceil(Number(ttl) / 60));
   expect(await lives()).toEqual([60, 1, -0]);
   expect(await undo(printed)).toMatch(/^0/);
   expect(await lives()).toEqual([-0, 1, -0]);

@@ -44,11 +44,15 @@ export async function setUser(context: VerbContext, options: VerbOptions): Promi
   });
   const rules = [...typed, ...ofOptions];
   if (rules.length === 0) throw new Failure(EXIT.usage, 'give an option such as --memory 2gb, or rules after --');
-  if (rules.some((rule) => /^[a-z-]+=/i.test(rule))) await checkLimits(context, options, name, rules, typed.length > 0);
+  if (rules.some(isLimit)) await checkLimits(context, options, name, rules, typed.length > 0);
   if (options.standalone !== undefined) return setAtServer(context, options, name, rules);
   const given = options.force === true ? [...rules, 'FORCE'] : rules;
   const checked = context.login === null ? given : await checkedRules(lockOutContextOf(context), name, given);
   showVersion(context, await context.control.change('USER SET', name, ...checked));
+}
+
+function isLimit(rule: string): boolean {
+  return LIMIT_RULE_NAMES.some((name) => rule.toLowerCase().startsWith(`${name}=`));
 }
 
 /** A mistyped name would make a new user, and a mistyped size would evict nearly all keys of a team. */
@@ -71,7 +75,7 @@ async function checkLimits(
   const user = line === undefined ? new User(name) : User.parse(encodeUtf8(line));
   const before = user.limits;
   const error = user.change(rules.map(encodeUtf8));
-  if (error !== null && /^[a-z-]+=/i.test(error.rule))
+  if (error !== null && isLimit(error.rule))
     throw new Failure(EXIT.usage, `${printable(decodeUtf8(error.rule))}: ${error.reason}`);
   const { memory, whenFull } = user.limits;
   if (error !== null || memory === Infinity || (memory >= before.memory && whenFull === before.whenFull)) return;

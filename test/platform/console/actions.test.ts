@@ -23,6 +23,7 @@ const WITHOUT_ACTION = {
   'dualwrite stop': 'Finish import, and Cancel import',
   check: 'the health of a cluster, and Send command, with STATUS',
   top: 'the charts, the hot keys and the slow commands of a cluster',
+  'users usage': 'the tab Clients',
   tenants: 'nothing: the platform gives its proxies no middleware',
   view: 'Send command, with VIEW GET',
   'analyses file': 'nothing: it reads a file of the machine on which it runs',

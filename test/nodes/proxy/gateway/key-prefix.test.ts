@@ -135,6 +135,8 @@ test('rateLimit and readThrough import only public names', () => {
   const known = new Set([...lines.map((line) => line.split(' ')[1]), 'isLease', 'leaseOf', 'withoutLeases']);
   // Its misses are shared with openCache, and follow the same rule.
   for (const name of ['Miss', 'Loader']) known.add(name);
+  // The rate of a user has the same bounds, and leaves out the same commands.
+  for (const name of ['DELAY_MS_MAX', 'DELAY_MS_MIN', 'isNameFreeOfRate']) known.add(name);
   const code = ['rate-limit.ts', 'read-through.ts', '../../../../parts/loading/miss.ts'].map((file) =>
     readFileSync(`${folder}/${file}`, 'utf8'),
   );

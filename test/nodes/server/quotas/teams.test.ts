@@ -9,6 +9,7 @@ import { connect } from 'slotcache';
 import { openCache } from 'slotcache/cache';
 import { startCluster, type ClusterOptions } from 'slotcache/testing';
 import { MIB } from '../../../../src/base';
+import type { ProxyNode } from '../../../../src/nodes/proxy';
 import { insist, PATIENCE_MS, sleep, until } from '../../../harness/until';
 import { IS_FULL_RUN } from '../../../rounds';
 import { ctlOf } from '../../mirror/stage';
@@ -46,77 +47,95 @@ const WAYS = [
   ...(IS_FULL_RUN ? [1].flatMap((groups) => ['users set', 'openCache'].map((by) => ({ groups, by }))) : []),
 ];
 
-test.for(WAYS)('no session and no job is lost or refused: %o', { timeout: 4 * PATIENCE_MS }, async ({ by, ...shape }) => {
-  const { as, cluster, ctl, optionsOf, usageOf } = await open({ ...shape, serverSettings: { maxmemory: (24 * MIB) / shape.groups } });
-  if (by === 'users set') expect(await ctl('users set pages --memory 6mb --when-full evict')).toMatch(/^0/);
-  const [logins, pages] = [await as('logins'), await as('pages', 2)];
-  await using cache = by === 'openCache' ? await openCache({ name: 'pages', url: cluster.url }) : null;
-  const queue = new Queue('{mail}', { connection: optionsOf('jobs') }).on('error', () => undefined);
-  const done = new Set<number>();
-  const worker = new Worker('{mail}', async ({ data }) => void done.add(data), {
-    connection: optionsOf('jobs', 2),
-    removeOnComplete: { count: 0 },
-    lockDuration: 2000,
-    stalledInterval: 1000,
-  }).on('error', () => undefined);
-  onTestFinished(() => Promise.all([queue.close(), worker.close(true)]).then());
-  const refusals: string[] = [];
-  // A command that was under way when its master died gets an error, and an application sends it again.
-  const surely = async (send: () => Promise<unknown>): Promise<unknown> =>
-    send().catch((error: Error) => (/OOM/.test(error.message) ? refusals.push(error.message) : sleep(20).then(() => surely(send))));
-  let [rounds, isOver] = [0, false];
-  const working = (async () => {
-    for (; !isOver; rounds++) {
-      const setPage = (key: string) => cache?.set(key, randomBytes(8000)) ?? pages.set(`pages:${key}`, randomBytes(8000), 'EX', 9000);
-      await Promise.all([
-        surely(() => logins.set(`logins:${rounds}`, randomBytes(200), 'EX', 900)),
-        surely(() => queue.add('send', rounds)),
-        ...Array.from({ length: 16 }, (_, i) => surely(() => setPage(`${rounds}.${i}`))),
-      ]);
+test.for(WAYS)(
+  'no session and no job is lost or refused: %o',
+  { timeout: 4 * PATIENCE_MS },
+  async ({ by, ...shape }) => {
+    const { as, cluster, ctl, optionsOf, usageOf } = await open({
+      ...shape,
+      serverSettings: { maxmemory: (24 * MIB) / shape.groups },
+    });
+    if (by === 'users set') expect(await ctl('users set pages --memory 6mb --when-full evict')).toMatch(/^0/);
+    const [logins, pages] = [await as('logins'), await as('pages', 2)];
+    await using cache = by === 'openCache' ? await openCache({ name: 'pages', url: cluster.url }) : null;
+    const queue = new Queue('{mail}', { connection: optionsOf('jobs') }).on('error', () => undefined);
+    const done = new Set<number>();
+    const worker = new Worker('{mail}', async ({ data }) => void done.add(data), {
+      connection: optionsOf('jobs', 2),
+      removeOnComplete: { count: 0 },
+      lockDuration: 2000,
+      stalledInterval: 1000,
+    }).on('error', () => undefined);
+    onTestFinished(() => Promise.all([queue.close(), worker.close(true)]).then());
+    const refusals: string[] = [];
+    // A command that was under way when its master died gets an error, and an application sends it again.
+    const surely = async (send: () => Promise<unknown>): Promise<unknown> =>
+      send().catch((error: Error) =>
+        /OOM/.test(error.message) ? refusals.push(error.message) : sleep(20).then(() => surely(send)),
+      );
+    let [rounds, isOver] = [0, false];
+    const working = (async () => {
+      for (; !isOver; rounds++) {
+        const setPage = (key: string) =>
+          cache?.set(key, randomBytes(8000)) ?? pages.set(`pages:${key}`, randomBytes(8000), 'EX', 9000);
+        await Promise.all([
+          surely(() => logins.set(`logins:${rounds}`, randomBytes(200), 'EX', 900)),
+          surely(() => queue.add('send', rounds)),
+          ...Array.from({ length: 16 }, (_, i) => surely(() => setPage(`${rounds}.${i}`))),
+        ]);
+      }
+    })();
+    const goOn = async (count: number) => {
+      const before = rounds;
+      await until('more rounds', () => rounds >= before + count, PATIENCE_MS);
+      if (cache === null) expect((await usageOf('pages')).bytes / LIMIT).toBeLessThan(1.1);
+    };
+    try {
+      await goOn(250);
+      await cluster.kill(`${cluster.groupOf('{mail}')} master`);
+      await cluster.settled(PATIENCE_MS);
+      await goOn(100);
+      await cluster.restart();
+      if (shape.groups > 1) {
+        await cluster.control('SLOTS', 'MOVE', Array.from({ length: 100 }, (_, i) => i).join(), 3);
+        const { router } = cluster.node('proxy 1').node as ProxyNode;
+        await until('the move ends', () => router.view.slotsOf(3).includes(99) && router.view.moves.length === 0);
+      }
+      await goOn(100);
+    } finally {
+      isOver = true;
+      await working;
     }
-  })();
-  const goOn = async (count: number) => {
-    const before = rounds;
-    await until('more rounds', () => rounds >= before + count, PATIENCE_MS);
-    if (cache === null) expect((await usageOf('pages')).bytes / LIMIT).toBeLessThan(1.1);
-  };
-  try {
-    await goOn(250);
-    await cluster.kill(`${cluster.groupOf('{mail}')} master`);
-    await cluster.settled(PATIENCE_MS);
-    await goOn(100);
-    await cluster.restart();
-    if (shape.groups > 1) {
-      await cluster.control('SLOTS', 'MOVE', Array.from({ length: 100 }, (_, i) => i).join(), 3);
-      await insist('the move ends', async () => (await ctl('--json moves list')) === '0 []');
-    }
-    await goOn(100);
-  } finally {
-    isOver = true;
-    await working;
-  }
-  expect(refusals).toEqual([]);
-  expect(await logins.exists(Array.from({ length: rounds }, (_, i) => `logins:${i}`))).toBe(rounds);
-  await until('all jobs are done', () => done.size === rounds, PATIENCE_MS);
-});
+    expect(refusals).toEqual([]);
+    expect(await logins.exists(Array.from({ length: rounds }, (_, i) => `logins:${i}`))).toBe(rounds);
+    await until('all jobs are done', () => done.size === rounds, PATIENCE_MS);
+  },
+);
 
 test('the groups refuse together, and status and users name the user', async () => {
   const { as, ctl, usageOf } = await open({ groups: 3, replicas: 0 });
   expect(await ctl('users set logins --memory 2mb --when-full refuse --connections 5')).toMatch(/^0/);
   const logins = await as('logins');
   let refusal = '';
-  for (let i = 0; refusal === ''; i++) await logins.set(`logins:${i}`, randomBytes(950)).catch((error) => (refusal = error.message));
+  for (let i = 0; refusal === ''; i++)
+    await logins.set(`logins:${i}`, randomBytes(950)).catch((error) => (refusal = error.message));
   expect(refusal).toContain("OOM the limit 'memory' of the user logins");
   const { bytes, connections } = await usageOf('logins');
   expect([Math.round(bytes / 2 ** 21 / 0.05), connections]).toEqual([20, 1]);
-  await expect.poll(() => ctl('status'), { timeout: PATIENCE_MS }).toMatch(/user-memory-low.*users set logins --memory SIZE/s);
+  await expect
+    .poll(() => ctl('status'), { timeout: PATIENCE_MS })
+    .toMatch(/user-memory-low.*users set logins --memory SIZE/s);
   expect(await ctl('users')).toMatch(/memory=2mb when-full=refuse connections=5.*\nlogins /s);
   expect(await ctl('users set logins --memory 1mb')).toMatch(/^[1-9].*must be deleted before it can write again/s);
   expect(await ctl('users set lugins --memory 1mb')).toMatch(/^[1-9].*there is no user lugins/);
 });
 
 test('keys that cannot be evicted raise memory-low before a write fails', async () => {
-  const { as, ctl } = await open({ groups: 1, replicas: 0, serverSettings: { maxmemory: 8 * MIB, 'maxmemory-policy': 'volatile-lru' } });
+  const { as, ctl } = await open({
+    groups: 1,
+    replicas: 0,
+    serverSettings: { maxmemory: 8 * MIB, 'maxmemory-policy': 'volatile-lru' },
+  });
   const logins = await as('logins');
   await logins.set('logins:0', randomBytes(20_000));
   const count = (0.93 * 8 * MIB) / (await logins.memory('USAGE', 'logins:0'))!;
@@ -127,7 +146,9 @@ test('keys that cannot be evicted raise memory-low before a write fails', async 
 test('CLIENT LIST and CLIENT KILL cover all proxies, so BullMQ counts its workers', async () => {
   const { cluster, optionsOf } = await open({ groups: 1, replicas: 0 });
   const queue = new Queue('{mail}', { connection: optionsOf('jobs') });
-  const workers = [1, 2, 2].map((proxy) => new Worker('{mail}', async () => undefined, { connection: optionsOf('jobs', proxy) }));
+  const workers = [1, 2, 2].map(
+    (proxy) => new Worker('{mail}', async () => undefined, { connection: optionsOf('jobs', proxy) }),
+  );
   onTestFinished(() => Promise.all([queue.close(), ...workers.map((each) => each.close(true))]).then());
   await cluster.control('USER', 'SET', 'jobs', '+client');
   await expect.poll(() => queue.getWorkersCount().catch(String), { timeout: PATIENCE_MS }).toBe(3);
@@ -149,5 +170,7 @@ test('the limits of clients hold at a proxy', async () => {
   expect(counts).toEqual(Array.from({ length: 300 }, (_, i) => i + 1));
   expect(performance.now() - startMs).toBeGreaterThan(450);
   await ctl('users set logins --connections none --deny-host 127.0.0.1');
-  await expect.poll(() => connect(url).then((client) => client.close(), String)).toContain('keeps out the clients from');
+  await expect
+    .poll(() => connect(url).then((client) => client.close(), String))
+    .toContain('keeps out the clients from');
 });
