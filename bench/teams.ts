@@ -24,12 +24,13 @@ const CPU_TARGET = { must: 1.1, aim: 1.03 };
 export async function benchTeams(options: Options): Promise<Report> {
   const full = ['--maxmemory', '12mb', '--maxmemory-policy', 'allkeys-lru', '--value-compression', 'no'];
   const limited = (): Promise<Cluster> => start(`${LIMITS} memory=1gb`);
+  const atLimit = (): Promise<Cluster> => start(`${LIMITS} memory=10mb`);
   return {
     name: 'teams',
     title: 'The limits of users',
     method: [
       `CPU: that of the data node and the proxy, for 50 clients in lockstep with pipelines of ${PIPELINE}. The limited user has memory, connections and rate. Median of ${ROUNDS} interleaved rounds.`,
-      'When full, all commands are a SET of a new key. The user is then at its limit, and the one without limits fills its node, under allkeys-lru.',
+      'A user with all keys is not counted at all. When full, all commands are a SET of a new key. The user is then at its limit, and the one without limits fills its node, under allkeys-lru.',
       'Memory: four clients write as fast as they can through a proxy, and all masters are asked between their pipelines.',
       ...(await circumstances([CACHE_SERVER], options)),
     ],
@@ -37,7 +38,8 @@ export async function benchTeams(options: Options): Promise<Report> {
     rows: [
       ...(await costs('with limits ÷ the same keys without', [await limited(), await start(OWN_KEYS)], 'GET')),
       ...(await costs('with limits ÷ all keys without', [await limited(), await start('allkeys')], 'GET')),
-      ...(await costs('when full', [await start(`${LIMITS} memory=10mb`), await start('allkeys', 1, full)], null)),
+      ...(await costs('when full ÷ the same keys without', [await atLimit(), await start(OWN_KEYS, 1, full)], null)),
+      ...(await costs('when full ÷ all keys without', [await atLimit(), await start('allkeys', 1, full)], null)),
       ...(await peaks(1, options.quick ? 2 : 8)),
       ...(await peaks(3, options.quick ? 2 : 8)),
     ],
@@ -52,8 +54,9 @@ async function start(rules: string, groups = 1, flags: string[] = []): Promise<C
     serverFlags: ['--save', '', ...flags],
   });
   await cluster.start();
-  await using config = await connect(`redis://127.0.0.1:${cluster.configs[0].port}`);
+  const config = await connect(`redis://127.0.0.1:${cluster.configs[0].port}`);
   await config.command('USER', 'SET', 'default', 'nopass', ...rules.split(' '));
+  await config.close();
   await sleep(500);
   return cluster;
 }
@@ -84,7 +87,7 @@ async function peaks(groups: number, seconds: number): Promise<string[][]> {
   let [peakBytes, keys] = [0, 0];
   const endMs = performance.now() + seconds * 1000;
   const write = async (valueBytes: number): Promise<void> => {
-    await using client = await open(cluster.proxies[0]);
+    const client = await open(cluster.proxies[0]);
     const value = randomBytes(valueBytes);
     while (performance.now() < endMs) {
       const sets = Array.from({ length: 2 ** 19 / valueBytes }, () => ['SET', `shop:${keys++}`, value]);
@@ -93,6 +96,7 @@ async function peaks(groups: number, seconds: number): Promise<string[][]> {
       const reports = await Promise.all(masters.map((master) => master.command('SLOTCACHE', 'LOAD')));
       peakBytes = Math.max(peakBytes, sum(reports, bytesOf));
     }
+    await client.close();
   };
   await Promise.all([256, 2048, 16_384, 131_072].map(write));
   await Promise.all([...masters.map((master) => master.close()), cluster.stop()]);

@@ -10,11 +10,11 @@
  */
 import { type EvictionPolicy, MINUTE_MS, type Random, sum } from '../base';
 import type { Account } from './accounts/account';
-import { OwnVictims, type KeyTest } from './accounts/own-victims';
+import { OwnVictims } from './accounts/own-victims';
 import type { Keyspace } from './keyspace';
 import { memoryUsage } from './memory-usage';
 import type { Address } from './memory/arena';
-import { KeySampler, type Score } from './tables/key-sampler';
+import { KeySampler, type KeyTest, type Score } from './tables/key-sampler';
 import { Candidate } from './victims/candidate';
 import { ExpiringKeys } from './victims/expiring-keys';
 import { LISTED_DATABASES } from './victims/position-set';
@@ -169,7 +169,7 @@ export class Eviction {
    * @internal Evicts a key of this account. See `OwnVictims.find`.
    * @param takesAny whether any key may go, also one that the policy would keep
    */
-  evictFrom(account: Account, takesAny: boolean, isUrgent: boolean, mayGo: KeyTest): boolean {
+  evictFrom(account: Account, takesAny: boolean, isUrgent: boolean): boolean {
     const { keyspace, policy } = this;
     if (policy.keys === 'none' && !takesAny) return false;
     this.ownVictims ??= {
@@ -178,9 +178,8 @@ export class Eviction {
     };
     const own = takesAny ? this.ownVictims.any : this.ownVictims.byPolicy;
     const samples = !takesAny && policy.score === firstDrawn ? 1 : this.samples;
-    if (!own.find(account, samples, isUrgent, mayGo)) return false;
-    this.countEviction(own.victim);
-    if (own.victim.database.evict(own.victim.record)) this.evictedKeys++;
+    if (!own.find(account, samples, isUrgent)) return false;
+    this.remove(own.victim);
     return true;
   }
 
@@ -281,10 +280,17 @@ export class Eviction {
     return true;
   }
 
-  private countEviction(victim: Candidate): void {
+  private remove(victim: Candidate): void {
+    const { database, record } = victim;
     const { ledger } = this.keyspace;
-    if (ledger === null || victim.hasExpired(victim.record)) return;
-    for (let i = ledger.findAccounts(victim.record) - 1; i >= 0; i--) ledger.accounts.found[i].evictedKeys++;
+    if (ledger !== null) ledger.isEvicting = !victim.hasExpired(record);
+    if (!victim.hasExpired(record)) {
+      database.evictAt(victim.slot, victim.hash, record);
+      this.evictedKeys++;
+    } else if (database.evict(record)) {
+      this.evictedKeys++;
+    }
+    if (ledger !== null) ledger.isEvicting = false;
   }
 
   /**
@@ -297,18 +303,10 @@ export class Eviction {
     if (this.policy.keys === 'none' || (victim.isVolatile && !this.listExpiringKeys())) return false;
     const samples = this.policy.score === firstDrawn ? 1 : this.samples;
     if (s3fifo?.findVictim() !== true && !this.sampler.findVictim(samples)) return false;
-    const { database, record } = victim;
+    const { record } = victim;
     const bytesBefore = arena.usedBytes;
-    if (mayGo !== null) {
-      if (!victim.hasExpired(record) && !mayGo(record)) return false;
-      this.countEviction(victim);
-    }
-    if (!victim.hasExpired(record)) {
-      database.evictAt(victim.slot, victim.hash, record);
-      this.evictedKeys++;
-    } else if (database.evict(record)) {
-      this.evictedKeys++;
-    }
+    if (mayGo !== null && !victim.hasExpired(record) && !mayGo(record)) return false;
+    this.remove(victim);
     s3fifo?.freed(bytesBefore - arena.usedBytes);
     return true;
   }

@@ -99,6 +99,12 @@ export abstract class Account extends Totals {
   /** It is called once, when its first census has ended. */
   onCounted: (() => void) | null = null;
 
+  /** Whether its keys must stay, also those that it shares with an account that evicts. */
+  abstract get keepsKeys(): boolean;
+
+  /** Whether its keys may go all the same. */
+  abstract get givesWay(): boolean;
+
   abstract leftRange(): void;
 
   /** Must be called after a change of `bytes`. */

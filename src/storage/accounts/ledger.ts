@@ -26,6 +26,8 @@ const UNCHECKED_BYTES_MAX = 16 * KIB;
 const MOVED_SAMPLES = 64;
 
 export class Ledger {
+  /** Whether the key that is being removed counts as evicted. */
+  isEvicting = false;
   readonly accounts: Accounts;
   readonly census: Census;
   /** Its user increases this, and can then tell which accounts have changed since. */
@@ -63,10 +65,15 @@ export class Ledger {
     return this.accounts.find(this.keyspace.records.key(record, this.key));
   }
 
-  isOf(account: Account, record: Address): boolean {
-    const count = this.findAccounts(record);
-    for (let i = 0; i < count; i++) if (this.accounts.found[i] === account) return true;
-    return false;
+  /** Whether the key is of this account, and no other account keeps it. */
+  mayLose(account: Account, record: Address): boolean {
+    const { found } = this.accounts;
+    let isOwn = false;
+    for (let i = this.findAccounts(record) - 1; i >= 0; i--) {
+      if (found[i].keepsKeys && !account.givesWay) return false;
+      isOwn ||= found[i] === account;
+    }
+    return isOwn;
   }
 
   /** The bytes with which a key counts. At most `samples` elements of a large collection are read. */
@@ -126,6 +133,7 @@ export class Ledger {
     const count = this.noteRecord(database, record, -1, -this.bytesOf(record), -this.savedBytesOf(record));
     for (let i = 0; i < count; i++) {
       const account = this.accounts.found[i];
+      if (this.isEvicting) account.evictedKeys++;
       account.positions?.remove(database.index, database.slot, database.hash);
       // A census takes average sizes for the tables of collections, so a small rest may be left.
       if (!account.hasKeys && account.isComplete && account.bytes + account.hiddenBytes !== 0) account.set(null);

@@ -6,30 +6,27 @@
  */
 import type { Database } from '../database';
 import type { Keyspace } from '../keyspace';
-import type { Address } from '../memory/arena';
-import type { Score } from '../tables/key-sampler';
-import { Candidate } from '../victims/candidate';
+import { KeySampler, type KeyTest, type Score } from '../tables/key-sampler';
+import type { Candidate } from '../victims/candidate';
 import { PositionSet } from '../victims/position-set';
 import type { Account } from './account';
 
 /** An account with less than this share of the keys that are drawn gets a set. */
 const RARE_SHARE = 1 / 8;
-/** Under a volatile policy, few keys of an account may be evicted, or none. */
-const TRIES_PER_SAMPLE = 64;
-
-export type KeyTest = (record: Address) => boolean;
+/** From this share on, it is cheaper to look only at the best sample for whose key it is. */
+const COMMON_SHARE = 7 / 8;
+/** Under a volatile policy, few keys of an account may be evicted, or none. A try with random keys looks at many more of them. */
+const TRIES = { random: 8, listed: 64 };
 
 export class OwnVictims {
-  private readonly sample: Candidate;
+  private readonly samplers = new WeakMap<Account, KeySampler>();
 
   /** @param victim is set to the result */
   constructor(
     private readonly keyspace: Keyspace,
     readonly victim: Candidate,
     private readonly score: Score,
-  ) {
-    this.sample = new Candidate(keyspace, victim.isVolatile);
-  }
+  ) {}
 
   /** Gives the account a set if it needs one, and takes one away that it needs no more. Returns the number of keys to draw from. */
   static prepare(keyspace: Keyspace, account: Account): number {
@@ -53,44 +50,26 @@ export class OwnVictims {
    * Returns false if it has found none.
    * @param isUrgent a set is used although it has only the newest keys so far
    */
-  find(account: Account, samples: number, isUrgent: boolean, mayGo: KeyTest): boolean {
-    const { keyspace, sample, victim } = this;
-    const ledger = keyspace.ledger!;
-    const table = ledger.tableOf(account);
+  find(account: Account, samples: number, isUrgent: boolean): boolean {
+    const { keyspace, victim } = this;
+    const table = keyspace.ledger!.tableOf(account);
     const total = OwnVictims.prepare(keyspace, account);
-    if (total === 0) return false;
     const { positions } = account;
-    if (positions !== null && !account.isListed && !isUrgent) return false;
-    let best = -Infinity;
-    for (let tries = samples * TRIES_PER_SAMPLE, missing = samples; tries > 0 && missing > 0; tries--) {
-      const isFound = positions === null ? this.draw(table, total) : positions.advance(sample, 1);
-      // A key of another account may have the same hash.
-      if (!isFound || !ledger.isOf(account, sample.record) || !mayGo(sample.record)) continue;
-      missing--;
-      const score = sample.hasExpired(sample.record) ? Infinity : this.score(keyspace, sample.record);
-      if (score <= best) continue;
-      best = score;
-      victim.set(sample.database, sample.slot, sample.hash, sample.record);
-    }
-    return best > -Infinity;
-  }
-
-  /** Sets the sample to one of `total` keys, but leaves its hash out. Returns whether that key may be evicted. */
-  private draw(table: number | null, total: number): boolean {
-    const { keyspace, sample } = this;
-    let rank = keyspace.random.below(total);
-    const databases = keyspace.usedDatabases();
-    for (let i = 0; i < databases.length; i++) {
-      const database = databases[i];
-      const count = countIn(database, table);
-      if (rank < count) {
-        const slot = table ?? database.keys.slotOfRank(rank);
-        sample.set(database, slot, 0, database.keys.random(slot, keyspace.random));
-        return !keyspace.isTableHidden(database, slot) && sample.mayEvict(sample.record);
-      }
-      rank -= count;
+    if (total === 0 || (positions !== null && !account.isListed && !isUrgent)) return false;
+    const sampler = this.samplers.get(account) ?? this.newSampler(account);
+    sampler.isPicky = account.keys < COMMON_SHARE * total;
+    for (let tries = positions === null ? TRIES.random : TRIES.listed; tries > 0; tries--) {
+      if (positions === null) sampler.drawSamples(Math.round((samples * total) / Math.min(total, account.keys)), table);
+      else for (let i = 0; i < samples; i++) if (positions.advance(victim, 1)) sampler.offerCandidate();
+      if (sampler.takeBest()) return true;
     }
     return false;
+  }
+
+  private newSampler(account: Account): KeySampler {
+    const { keyspace } = this;
+    const admits: KeyTest = (record) => keyspace.ledger!.mayLose(account, record);
+    return this.samplers.getOrInsert(account, new KeySampler(keyspace, this.victim, this.score, admits));
   }
 }
 

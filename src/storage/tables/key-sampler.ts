@@ -16,6 +16,8 @@ import { homeOf, PAGE_HEADER_WORDS } from './pages';
 /** The key with the highest score is evicted. A score falls only if its key is used or changed. */
 export type Score = (keyspace: Keyspace, record: Address) => number;
 
+export type KeyTest = (record: Address) => boolean;
+
 /** The pool is as large as that of Redis. */
 const POOL_SIZE = 16;
 const DRAWN_MAX = 16;
@@ -26,6 +28,8 @@ const DRAWN = new Int32Array(DRAWN_MAX);
 const LOADED = new Int32Array(DRAWN_MAX);
 
 export class KeySampler {
+  /** Whether many keys fail `admits`. They would crowd the others out, so they must not enter the pool. */
+  isPicky = false;
   /** The pool is not sorted. Each key has a score, and three words: database, slot and hash. */
   private readonly scores = new Float64Array(POOL_SIZE).fill(VACANT);
   private readonly positions = new Int32Array(3 * POOL_SIZE);
@@ -35,66 +39,77 @@ export class KeySampler {
   private surplus = 0;
   private readonly hand: Hand;
 
+  /** @param admits only a key that passes this is chosen */
   constructor(
     private readonly keyspace: Keyspace,
     private readonly key: Candidate,
     private readonly score: Score,
+    private readonly admits: KeyTest | null = null,
   ) {
     this.hand = new Hand(keyspace, key);
   }
 
   /** Sets the candidate to the victim. Returns false if no key may be evicted. */
   findVictim(samples: number): boolean {
-    const { key } = this;
-    // With one sample the pool does not choose, so a surplus would evict neighbours in a row.
-    const wanted = samples === 1 ? 1 : DRAWN_MAX;
-    let missing = samples - this.surplus;
     const failedMax = this.keyspace.eviction.expiringKeys?.isComplete === true ? 0 : FAILED_DRAWS_MAX;
-    for (let failed = 0; missing > 0 && failed < failedMax;) {
-      const database = this.drawDatabase();
-      if (database === null) return false;
-      const count = this.draw(database, wanted);
-      missing -= count;
-      if (count === 0) failed++;
-    }
-    this.surplus = Math.max(0, -missing);
-    for (; missing > 0; missing--) {
+    for (let missing = this.drawSamples(samples, null, failedMax); missing > 0; missing--) {
       if (!this.hand.advance(Infinity)) return false;
-      this.offer(key.database, key.slot, key.hash, key.record);
+      this.offerCandidate();
     }
     return this.takeBest() || this.findWithEmptyPool(samples);
   }
 
+  /** Offers random keys to the pool, from one table or from all. Returns how many of the samples it has not found. */
+  drawSamples(samples: number, table: number | null, failedMax = FAILED_DRAWS_MAX): number {
+    // With one sample the pool does not choose, so a surplus would evict neighbours in a row.
+    const wanted = samples === 1 ? 1 : DRAWN_MAX;
+    let missing = samples - this.surplus;
+    for (let failed = 0; missing > 0 && failed < failedMax;) {
+      const database = this.drawDatabase(table);
+      if (database === null) break;
+      const count = this.draw(database, table, wanted);
+      missing -= count;
+      if (count === 0) failed++;
+    }
+    this.surplus = Math.max(0, -missing);
+    return missing;
+  }
+
+  offerCandidate(): void {
+    const { key } = this;
+    this.offer(key.database, key.slot, key.hash, key.record);
+  }
+
   /** Keys that were gone or used again have kept all samples out of the pool. */
   private findWithEmptyPool(samples: number): boolean {
-    const { key, hand } = this;
-    for (let i = 0; i < samples && hand.advance(Infinity); i++)
-      this.offer(key.database, key.slot, key.hash, key.record);
+    const { hand } = this;
+    for (let i = 0; i < samples && hand.advance(Infinity); i++) this.offerCandidate();
     return this.takeBest() || hand.advance(Infinity);
   }
 
   /** Draws a database, weighted by its number of keys that may be evicted. Null if there are no such keys. */
-  private drawDatabase(): Database | null {
+  private drawDatabase(table: number | null): Database | null {
     const databases = this.keyspace.usedDatabases();
     let total = 0;
-    for (let i = 0; i < databases.length; i++) total += this.weightOf(databases[i]);
+    for (let i = 0; i < databases.length; i++) total += this.weightOf(databases[i], table);
     let skip = databases.length === 1 ? 0 : this.keyspace.random.below(total);
     for (let i = 0; i < databases.length; i++) {
-      skip -= this.weightOf(databases[i]);
+      skip -= this.weightOf(databases[i], table);
       if (skip < 0) return databases[i];
     }
     return null;
   }
 
-  private weightOf({ expiring, visibleSize }: Database): number {
-    return this.key.isVolatile ? Math.min(expiring, visibleSize) : visibleSize;
+  private weightOf({ expiring, keys, visibleSize }: Database, table: number | null): number {
+    const count = table === null ? visibleSize : keys.count(table);
+    return this.key.isVolatile ? Math.min(expiring, count) : count;
   }
 
   /** Offers up to `wanted` keys of one page to the pool. Returns their number. */
-  private draw(database: Database, wanted: number): number {
+  private draw(database: Database, table: number | null, wanted: number): number {
     const { arena, random, records } = this.keyspace;
     const { keys } = database;
-    const slot = keys.slotOfRank(random.below(database.size));
+    const slot = table ?? keys.slotOfRank(random.below(database.size));
     if (this.keyspace.isTableHidden(database, slot)) return 0;
     const hash = random.uint32();
     const page = keys.pageOf(slot, hash);
@@ -119,7 +134,7 @@ export class KeySampler {
     const { scores, positions } = this;
     let { worst } = this;
     const score = this.scoreOf(record);
-    if (score <= scores[worst]) return;
+    if (score <= scores[worst] || (this.isPicky && !this.admits!(record))) return;
     scores[worst] = score;
     positions[3 * worst] = database.index;
     positions[3 * worst + 1] = slot;
@@ -129,7 +144,7 @@ export class KeySampler {
   }
 
   /** Takes keys out of the pool until one still exists and deserves its score. */
-  private takeBest(): boolean {
+  takeBest(): boolean {
     const { scores, positions, key } = this;
     for (;;) {
       let best = 0;
@@ -139,7 +154,7 @@ export class KeySampler {
       scores[best] = VACANT;
       this.worst = best;
       const exists = key.find(positions[3 * best], positions[3 * best + 1], positions[3 * best + 2]);
-      if (exists && this.scoreOf(key.record) >= score) return true;
+      if (exists && this.scoreOf(key.record) >= score && this.admits?.(key.record) !== false) return true;
     }
   }
 

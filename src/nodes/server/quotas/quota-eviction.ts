@@ -4,7 +4,6 @@
  * A write evicts as much as it adds, and the periodic work does the rest. Deleted values count until their memory
  * is freed. So that memory is freed first, and no key goes for room that is about to come back.
  */
-import type { Address } from '../../../storage';
 import type { DataNode } from '../data-node';
 import type { Quota } from './quota';
 
@@ -12,7 +11,6 @@ import type { Quota } from './quota';
 const EVICTION_MS_MAX = 0.5;
 /** As `isTimeUp`, this lets the work do a single step. */
 export const ONE_STEP = (): boolean => true;
-const ANY_KEY = (): boolean => true;
 
 export class QuotaEviction {
   /** The quotas that may lack room, in the order in which the periodic work takes them. */
@@ -28,14 +26,6 @@ export class QuotaEviction {
   };
 
   constructor(private readonly node: DataNode) {}
-
-  /** Users with the same pattern share their keys. If one of them refuses writes when it is full, these keys stay. */
-  readonly isUnclaimed = (record: Address): boolean => {
-    const ledger = this.node.keyspace.ledger!;
-    const count = ledger.findAccounts(record);
-    for (let i = 0; i < count; i++) if ((ledger.accounts.found[i] as Quota).whenFull === 'refuse') return false;
-    return true;
-  };
 
   /** Tries to make room for `neededBytes`. */
   beforeWrite(quota: Quota, neededBytes: number): void {
@@ -64,8 +54,7 @@ export class QuotaEviction {
 
   /** @param isUrgent see `OwnVictims.find` */
   evictOwn(quota: Quota, isUrgent: boolean): boolean {
-    const mayGo = quota.kind === 'cache' ? ANY_KEY : this.isUnclaimed;
-    return quota.evicts && this.node.keyspace.eviction.evictFrom(quota, quota.whenFull !== null, isUrgent, mayGo);
+    return quota.evicts && this.node.keyspace.eviction.evictFrom(quota, quota.whenFull !== null, isUrgent);
   }
 
   /** Does a step of the census if this quota waits for that, because it is new or its keys are rare. Returns whether it has. */

@@ -64,6 +64,14 @@ export class Quota extends Account {
     return this.whenFull === null ? this.host.policyEvicts : this.whenFull === 'evict';
   }
 
+  get keepsKeys(): boolean {
+    return this.whenFull === 'refuse';
+  }
+
+  get givesWay(): boolean {
+    return this.kind === 'cache';
+  }
+
   /** Whether the other groups must know its bytes. */
   get isShared(): boolean {
     return this.limit < Infinity || this.kind === 'cache';

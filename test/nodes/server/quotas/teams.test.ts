@@ -36,7 +36,7 @@ async function open(options: ClusterOptions) {
     return redis;
   };
   const usageOf = async (name: string) =>
-    JSON.parse((await ctl('--json users usage')).slice(2)).rows.find((row) => row.name === name);
+    JSON.parse((await ctl('--json users usage')).slice(2)).rows.find((row: { name: string }) => row.name === name);
   return { as, cluster, ctl, optionsOf, usageOf };
 }
 
@@ -99,7 +99,10 @@ test.for(WAYS)(
       if (shape.groups > 1) {
         await cluster.control('SLOTS', 'MOVE', Array.from({ length: 100 }, (_, i) => i).join(), 3);
         const { router } = cluster.node('proxy 1').node as ProxyNode;
-        await until('the move ends', () => router.view.slotsOf(3).includes(99) && router.view.moves.length === 0);
+        await until(
+          'the move ends',
+          () => router.view.slotsOf(3).some((slot) => slot === 99) && router.view.moves.length === 0,
+        );
       }
       await goOn(100);
     } finally {

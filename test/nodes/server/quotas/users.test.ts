@@ -27,7 +27,7 @@ async function open(settings: Parameters<typeof startServer>[0] = {}) {
   const say = (line: string) => admin.command(...line.split(' '));
   const urlOf = (name: string) => `redis://${name}:secret@127.0.0.1:${server.port}`;
   const usageOf = async (name: string) =>
-    JSON.parse(String(await say('SLOTCACHE LOAD'))).usage.find((row) => row.name === name);
+    JSON.parse(String(await say('SLOTCACHE LOAD'))).usage.find((row: { name: string }) => row.name === name);
   return {
     admin,
     say,
