@@ -16,7 +16,7 @@ export const REMOVED = -2;
 const NAMED_LIMIT = /^-?[A-Z]+ the limit '(\w+)' of this tenant/;
 const SCRIPT_PAUSE = /^-?OVERLIMIT the limit 'scriptMs' of this tenant .* try again in (\d+) ms/;
 /** A data node of 0.6.0 does not know the last part, and so never ends such a script. */
-const CALLER_NAME = /^limit:(\d+):([01]):((?:[\da-f]{2})+)(:readers)?$/;
+const CALLER_NAME = /^limit:(\d+):(\w+):((?:[\da-f]{2})+)$/;
 
 /** @param rest continues the sentence "the limit … of this tenant" */
 export function overLimit(name: LimitName, rest: string, code = name === 'bytes' ? 'OOM' : 'OVERLIMIT'): string {
@@ -51,24 +51,22 @@ export class ScriptLimit {
 
   /**
    * @param owner the prefix of the tenant, in hexadecimal digits
-   * @param takesTurns whether its next script must wait after a long one
-   * @param endsWriters whether a script is ended although it has written
+   * @param isStrict whether a script is ended although it has written, and the next one must wait after a long one
    */
   constructor(
     readonly owner: string,
     readonly ms: number,
-    readonly takesTurns: boolean,
-    readonly endsWriters: boolean,
+    readonly isStrict: boolean,
   ) {}
 
   /** Returns null if this is not the name of a user in a `callerLine`. */
   static ofCaller(name: string): ScriptLimit | null {
     const parts = CALLER_NAME.exec(name);
-    return parts && new ScriptLimit(parts[3], Number(parts[1]), parts[2] === '1', !parts[4]);
+    return parts && new ScriptLimit(parts[3], Number(parts[1]), parts[2] === '1');
   }
 
   /** A line for SLOTCACHE CALLER. To an older data node this is a user with all rights, so it changes nothing there. */
   get callerLine(): string {
-    return `\nuser limit:${this.ms}:${Number(this.takesTurns)}:${this.owner}${this.endsWriters ? '' : ':readers'} ~* &* +@all`;
+    return `\nuser limit:${this.ms}:${this.isStrict ? 1 : 'readers'}:${this.owner} ~* &* +@all`;
   }
 }

@@ -199,7 +199,7 @@ export class CommandBridge {
     if ((flags & (FLAG_WRITE | FLAG_MAY_REPLICATE)) === 0) return null;
     if (this.isReadOnly) return 'ERR Write commands are not allowed from read-only scripts.';
     if (this.session.isAtDirectPort) this.node.directPort!.dismissals.noteCommand(this.session, spec, flags);
-    const stage = this.hasWritten ? (this.session.scriptLimit?.endsWriters === true ? 'endable' : 'script') : 'first';
+    const stage = this.hasWritten ? (this.session.scriptLimit?.isStrict === true ? 'endable' : 'script') : 'first';
     const excess = this.isReplay ? null : this.node.quotas?.guard.refusalWithin(spec, this.encoder.command, stage);
     if (excess != null) return this.hasWritten ? interrupted(excess) : excess;
     if (!spec.isWrite || this.hasWritten || this.isReplay) return this.writeRefusal;

@@ -98,7 +98,7 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
     const { kind, state } = script.environment;
     this.limit = session.scriptLimit;
     // The scripts of a transaction share one limit.
-    if (this.isOverdue && this.limit!.endsWriters)
+    if (this.isOverdue && this.limit!.isStrict)
       return session.reply.error(overLimit('scriptMs', `is ${this.limit!.ms}, and its transaction has used that`));
     if (this.limit !== null) this.startMs = this.node.world.clock.monotonicMs();
     this.hasLargeArguments = args.commandEnd - args.commandStart > SMALL_COMMAND_BYTES;
@@ -142,7 +142,7 @@ export class ScriptRunner implements ExecutionLimits, SuspendedScript {
       return this.abort(script!, 'Script killed by user with SCRIPT KILL...');
     }
     // An earlier command of its transaction may have written too.
-    const mayEnd = this.limit?.endsWriters === true || !(this.bridge.hasWritten || this.session.transaction !== null);
+    const mayEnd = this.limit?.isStrict === true || !(this.bridge.hasWritten || this.session.transaction !== null);
     if (this.isOverdue && mayEnd) return this.abort(script!, errorTable(this.overdueError));
     const startMs = statistics.measuredMs;
     this.bridge.writeRefusal = writeRefusal;

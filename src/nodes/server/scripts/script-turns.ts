@@ -23,10 +23,10 @@ export class ScriptTurns {
     return waitMs > ScriptLimit.BURST_MS ? scriptPause(waitMs) : null;
   }
 
-  ended({ owner, takesTurns }: ScriptLimit, startMs: number): void {
+  ended({ owner, isStrict }: ScriptLimit, startMs: number): void {
     const { evenAtMs } = this;
     const endMs = this.clock.monotonicMs();
-    if (!takesTurns || endMs - startMs < COUNTED_MS_MIN) return;
+    if (!isStrict || endMs - startMs < COUNTED_MS_MIN) return;
     const atMs = Math.max(evenAtMs.get(owner) ?? 0, startMs) + 2 * (endMs - startMs);
     for (const [other, otherMs] of evenAtMs) if (otherMs < endMs) evenAtMs.delete(other);
     evenAtMs.set(owner, atMs);

@@ -128,10 +128,10 @@ export class TenantState {
     this.limits = { ...checkedLimits('the result of limits()', given ?? {}), ...this.ofLogin };
     this.limitsMs = nowMs;
     const ms = Math.min(LONGEST, Math.ceil(this.limits.scriptMs ?? (hasLimits ? SCRIPT_MS : UNLIMITED_SCRIPT_MS)));
-    this.takesTurns = hasLimits && ms < LONGEST;
     const owner = Buffer.from(this.prefix).toString('hex');
-    const endsWriters = (this.limits.scriptMs ?? Infinity) < Infinity;
-    this.scriptLine = new ScriptLimit(owner, ms, this.takesTurns, endsWriters).callerLine;
+    // Turns cost the pipelining of scripts, and bound nobody's wait while a script that has written may run for ever.
+    this.takesTurns = (this.limits.scriptMs ?? Infinity) < Infinity;
+    this.scriptLine = new ScriptLimit(owner, ms, this.takesTurns).callerLine;
     return this.limits.bytes !== bytes;
   }
 
@@ -167,7 +167,7 @@ export class TenantState {
   /** Must be called with the time that the reply to a script, or to a transaction with scripts, has taken. */
   noteScript(elapsedMs: number, nowMs: number): void {
     if (!this.takesTurns || elapsedMs <= ScriptLimit.BURST_MS) return;
-    this.turnMs = Math.max(this.turnMs, nowMs + Math.min(elapsedMs, this.limits.scriptMs ?? SCRIPT_MS));
+    this.turnMs = Math.max(this.turnMs, nowMs + Math.min(elapsedMs, this.limits.scriptMs!));
   }
 
   /** Must be called with each error that a client of the tenant gets. */
