@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { afterEach, expect, test } from 'vitest';
 import { connect, rateLimit, realWorld, ReplyError, startGateway, type Command, type Middleware } from 'slotcache';
-import { startServer } from 'slotcache/testing';
+import { startCluster, startServer } from 'slotcache/testing';
 import { MIB } from '../../../../src/base';
 import { build, Daemon, endAll, ROOT } from '../../../harness/daemon';
 import { makeFolder } from '../../../harness/folder';
@@ -14,6 +14,7 @@ import { freePort } from '../../../harness/ports';
 import { sleep, until } from '../../../harness/until';
 import { SteppedTime } from '../../../sim/stepped-time';
 import { gatewayWith, latch } from './setup';
+import { ctlOf } from '../../mirror/stage';
 
 afterEach(endAll);
 
@@ -251,4 +252,21 @@ test.each([
   expect(await direct.command('GET', 't:{a}b')).toBe('1');
   expect(await tenant.pipeline([['DBSIZE'], ['FLUSHDB']])).toEqual([1, 'OK']);
   expect(await direct.command('KEYS', '*')).toEqual(['other']);
+});
+
+test('once a proxy of a cluster has middleware, those without any serve nobody', async () => {
+  build();
+  await using cluster = await startCluster({ groups: 1, replicas: 0, configs: 1 });
+  const [folder, port, config] = [makeFolder(), freePort(), `127.0.0.1:${cluster.node('config 1').port}`];
+  const ctl = ctlOf(config);
+  const get = (url: string) =>
+    connect(url).then((client) => client.command('GET', 't:k').finally(() => client.close()));
+  writeFileSync(join(folder, 'a.mjs'), `import { keyPrefix } from 'slotcache'; export default [${TENANT}];`);
+  const flags = `--port ${port} --bind 127.0.0.1 --config-servers ${config} --middleware a.mjs`.split(' ');
+  await new Daemon('dist/bin/cache-proxy.js', flags, folder).says(/Ready to accept/);
+  await expect.poll(() => get(cluster.url).catch(String)).toContain('lacks the middleware');
+  expect(await (await connect(`127.0.0.1:${port}`)).command('SET', 'k', 'v')).toBe('OK');
+  await expect.poll(() => ctl('status')).toContain('no-middleware');
+  expect(await ctl('settings set require-middleware no')).toMatch(/^0/);
+  await expect.poll(() => get(cluster.url).catch(String)).toBe('v');
 });
