@@ -58,7 +58,7 @@ export class KeySweep {
         await record?.(database, keys);
         const commands = keys.map((key) => (ttlMs === null ? ['UNLINK', key] : ['PEXPIRE', key, ttlMs, 'LT']));
         for (const answer of await sender.ask(database, commands)) count += Number(replyIn(answer));
-        this.context.report(`${count} keys changed`);
+        this.context.report(`${count} keys changed so far`);
       });
     }
     return count;
@@ -72,7 +72,7 @@ export class KeySweep {
       examples.push(
         ...keys.slice(0, EXAMPLES - examples.length).map((key) => quote(key.subarray(0, EXAMPLE_BYTES_MAX))),
       );
-      this.context.report(`${this.chosen.size} keys found`);
+      this.context.report(`${this.chosen.size} keys found so far`);
     });
     if (examples.length > 0) this.found.push({ database, count: this.chosen.size - sizeBefore, examples });
   }

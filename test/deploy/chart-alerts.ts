@@ -42,7 +42,16 @@ export const CHART_RULES: readonly Rule[] = [...RULES, outageRule(''), ON_ONE_MA
   if (alternatives.length === 0) return [];
   // No admin mutes these during a rolling update, so they wait until a pod has had time to return.
   const isTooEager = rule.isCausedByTasks && /Down$|NoTolerance$/.test(rule.name);
-  return { ...rule, expr: alternatives.join(' or ').replaceAll('business, ', ''), for: isTooEager ? '2m' : rule.for };
+  // No admin knows the cluster, so the commands run in one of its pods.
+  const summary = rule.summary
+    .replaceAll(' --cluster {cluster}', '')
+    .replace('slotcache clusters log {cluster}', 'kubectl logs');
+  return {
+    ...rule,
+    summary,
+    expr: alternatives.join(' or ').replaceAll('business, ', ''),
+    for: isTooEager ? '2m' : rule.for,
+  };
 });
 
 function metricsOf(expression: string): string[] {

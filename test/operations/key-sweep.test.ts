@@ -33,8 +33,10 @@ test('an expiry never lengthens a life, and can be undone', async () => {
   const lives = async () =>
     (await say('TTL cart:1', 'TTL cart:5', 'TTL order:1')).map((ttl) => Math.ceil(Number(ttl) / 60));
   expect(await lives()).toEqual([60, 1, -0]);
+  await say('SET cart:1 new KEEPTTL', 'DEL cart:2');
   expect(await undo(printed)).toMatch(/^0/);
   expect(await lives()).toEqual([-0, 1, -0]);
+  expect(await say('MGET cart:1 cart:2')).toEqual([['new', null]]);
 });
 
 test.for([

@@ -106,6 +106,8 @@ export const TURN_OUTPUT_BYTES_UNCHECKED = 1024 * 1024;
 const EARLY_OUTPUT_BYTES_MIN = 8 * 1024;
 
 const SLICE_MS = 2;
+/** So much is read from a client while one of its commands waits for the rate. */
+const DELAYED_INPUT_BYTES_MAX = 64 * 1024;
 
 export class Session extends ClientState implements ConnectionHandler, DataSession, Flushable {
   inTurn = false;
@@ -198,7 +200,8 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
 
   private receivedWhileBehind(bytes: number): void {
     this.backedUpInputBytes += bytes;
-    if (!this.isWaiting && this.deferral !== 'turn') this.deferral = this.isBackedUp ? 'replies' : null;
+    if (!this.isWaiting && this.deferral !== 'turn' && this.deferral !== 'rate')
+      this.deferral = this.isBackedUp ? 'replies' : null;
   }
 
   /** Whether the end of the turn has no work that must precede this client's replies: a shared commit, or pushes. */
@@ -285,7 +288,12 @@ export class Session extends ClientState implements ConnectionHandler, DataSessi
   }
 
   regulateReading(): void {
-    const isHeld = this.deferral !== null && (this.deferral !== 'replies' || this.isLink);
+    // The end of a client that waits for its rate must be noticed, or its BLPOP would take an element for nobody.
+    const listens =
+      this.deferral === 'rate'
+        ? this.parser.unreadBytes < DELAYED_INPUT_BYTES_MAX
+        : this.deferral === 'replies' && !this.isLink;
+    const isHeld = this.deferral !== null && !listens;
     const mustPause = !this.closing && (isHeld || !this.node.memory.clients.mayRead(this));
     if (mustPause === this.isReadingPaused) return;
     this.isReadingPaused = mustPause;

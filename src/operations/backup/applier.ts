@@ -7,7 +7,7 @@
 import { CacheError } from '../../base';
 import { SlotRules } from '../../slots';
 import { rest } from '../context';
-import { Tally, type Batch, type Change } from './changes';
+import { ONLY_EXPIRY, Tally, type Batch, type Change } from './changes';
 import { buildHidden, hiddenNameOf, type Hidden, type SlotFinder } from './large-values';
 import { PresentKeys } from './present-keys';
 import { isOutOfMemory, isPassing, keyText, type Answer, type Command, type Sender } from './sender';
@@ -173,6 +173,8 @@ function expectationOf({ found }: Change): Command {
 function commandOf(change: Change, allowsOom: boolean): Command {
   const { expiryMs, found, key, payload } = change;
   if (found === null && !allowsOom) return ['RESTORE', key, expiryMs, payload, 'ABSTTL'];
+  const expire = expiryMs === 0 ? ['PERSIST'] : ['PEXPIREAT', expiryMs];
+  if (payload.equals(ONLY_EXPIRY)) return ['EVAL', WRITE, 1, key, ...expectationOf(change), ...expire];
   const write = payload.length === 0 ? ['UNLINK'] : ['RESTORE', expiryMs, payload, 'ABSTTL', 'REPLACE'];
   return ['EVAL', allowsOom ? ALLOW_OOM + WRITE : WRITE, 1, key, ...expectationOf(change), ...write];
 }

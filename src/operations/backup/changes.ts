@@ -15,7 +15,7 @@ export type Fingerprint = readonly [sha1: string, expiry: number, digest: string
 
 export interface Change {
   readonly key: Buffer;
-  /** A payload for RESTORE. It is empty if the key shall go. */
+  /** A payload for RESTORE, or ONLY_EXPIRY. It is empty if the key shall go. */
   readonly payload: Buffer;
   /** It is 0 if the key does not expire. */
   readonly expiryMs: number;
@@ -30,6 +30,9 @@ export interface Batch {
   readonly database: number;
   readonly changes: readonly Change[];
 }
+
+/** The key keeps its value. No real payload is so short. */
+export const ONLY_EXPIRY = Buffer.of(0);
 
 const EXAMPLES_MAX = 5;
 const LENGTH_BYTES = 4;

@@ -13,13 +13,15 @@ import {
   type ExpiringFields,
   type Keyspace,
 } from '../../storage';
-import { Tally, type Batch, type Change } from './changes';
+import { ONLY_EXPIRY, Tally, type Batch, type Change } from './changes';
 import { MISSING, PresentKeys, type Present } from './present-keys';
 import type { Sender } from './sender';
 
 export interface DifferenceOptions {
   /** Whether keys that exist are left alone, and counted as the same. */
   readonly onlyMissing?: boolean | undefined;
+  /** Whether keys only lose an expiry that is sooner than it was. Their values stay, and missing ones do not return. */
+  readonly onlyExpiry?: boolean | undefined;
   /** Whether a present value that is too large to be compared is replaced all the same. */
   readonly isForced?: boolean | undefined;
   /** Whether the target is taken to have no keys, so that it is not asked. */
@@ -119,13 +121,18 @@ export class Differences {
     const same = (): null => (tallies.same.add(index, key), null);
     if (present.bytes > 0 && options.onlyMissing === true) return same();
     const { records, types } = keyspace;
+    const expiryMs = records.expiry(record) === NO_EXPIRY ? 0 : records.expiry(record);
+    if (options.onlyExpiry === true) {
+      if (present.expiry <= 0 || present.expiry >= (expiryMs || Infinity)) return same();
+      tallies.change.add(index, key);
+      return { key, payload: ONLY_EXPIRY, expiryMs, isLarge: false, found: 'any' as const, growsBy: 0 };
+    }
     const isString = records.type(record) === TYPE_STRING;
     const bytes = memoryUsage({ keyspace }, database, record, MEASURED_ELEMENTS);
     const isLarge = bytes > LARGE.bytes || (!isString && types.open(database, record).length > LARGE.elements);
     // A server compresses its payloads, and those with the same bytes need not be decoded.
     const compresses = present.payload !== null && !isLarge;
     const payload = asBuffer(dumps.dump(database, record, compresses, isString ? STRING_VERSION : undefined));
-    const expiryMs = records.expiry(record) === NO_EXPIRY ? 0 : records.expiry(record);
     if (this.present.isDone(present, { payload, expiryMs })) return same();
     const found = present.bytes === 0 ? null : this.foundOf(index, key, present);
     if (found === null && present.bytes > 0) return null;

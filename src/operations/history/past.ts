@@ -29,7 +29,7 @@ export async function preparePast(
     changed,
     covers,
     keepsLibraries: isAtFlush,
-    flushes: given.flushes || (changed !== undefined && !given.onlyMissing),
+    flushes: given.flushes || (changed !== undefined && !given.onlyMissing && !given.onlyExpiry),
   };
   const prepared = await prepareUndo(target, partsOfSources(target, sources, options), options);
   return { ...prepared, gaps, lines: [...prepared.lines, ...gaps] };

@@ -34,6 +34,8 @@ export interface UndoOptions extends Choice, RebuildOptions {
   readonly flushes: boolean;
   /** Whether only keys return that do not exist. */
   readonly onlyMissing?: boolean | undefined;
+  /** Whether keys that exist only get their former expiry back. */
+  readonly onlyExpiry?: boolean | undefined;
   /** Whether it goes on if the keys may not fit, or may be divided. */
   readonly isForced: boolean;
   /** Whether present values are replaced although they are too large to be compared; by default, as `isForced`. */
@@ -85,7 +87,7 @@ export async function prepareUndo(
 ): Promise<PreparedUndo> {
   const plan = new Plan(target, options, await Room.read(target, false));
   const { changed, databases, flushes, onlyMissing, pattern } = options;
-  const isAboutAll = pattern === null && databases === undefined && onlyMissing !== true;
+  const isAboutAll = pattern === null && databases === undefined && onlyMissing !== true && !options.onlyExpiry;
   const hasLibraries = isAboutAll && options.keepsLibraries !== true;
   const codes: Uint8Array[] = [];
   try {
@@ -146,6 +148,7 @@ class Plan {
     this.files = [fileOf('freeing'), fileOf('growing'), fileOf('namesakes')];
     this.differences = new Differences(this.sender, {
       onlyMissing,
+      onlyExpiry: options.onlyExpiry,
       isForced: replacesAll,
       measure: (database, key, bytes, replacedBytes) => room.add(database, key, bytes, replacedBytes, this.density),
     });
@@ -154,6 +157,8 @@ class Plan {
   get lines(): string[] {
     const { change, go, return: returning, same, unread } = this.differences.tallies;
     const { flushes, onlyMissing } = this.options;
+    if (this.options.onlyExpiry === true)
+      return [change.text('get their former expiry back'), same.text('stay as they are, or are gone', false)];
     const tooLarge = `stay, because they are too large to be compared (${bytesText(COMPARED_BYTES_MAX)})`;
     const loss =
       change.count > 0 ? `; they lose their later writes${flushes ? '' : ', unless you use --only-missing'}` : '';

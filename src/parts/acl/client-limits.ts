@@ -72,7 +72,8 @@ export class ClientLimits {
       return refusal;
     }
     const { rate } = user.limits;
-    if (rate === Infinity || isFreeOfRate(spec)) return 0;
+    // After a refused MULTI, its commands would run one by one.
+    if (rate === Infinity || isFreeOfRate(spec) || spec.family === 'transactions') return 0;
     const { clients } = admission;
     const waitMs = clients.rate.waitMs(rate, nowMs);
     if (waitMs > DELAY_MS_MAX) {

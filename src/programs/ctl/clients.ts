@@ -115,6 +115,6 @@ ${table}
 
 Most clients connect again at once. To keep out those of this ${isOneName ? 'name' : 'host'}, and no others of their user:
   slotcache users set ${whom} ${words.replace(/ --$/, '')}
-To refuse one command to all who share that user, such as with -keys:
-  slotcache users set ${words} -COMMAND`;
+To refuse one command, such as KEYS, to all who share that user:
+  slotcache users set ${words} -keys`;
 }

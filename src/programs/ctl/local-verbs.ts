@@ -34,12 +34,15 @@ export const LOCAL_VERBS: readonly LocalVerb[] = [
         .conflicts('haproxy'),
       new Option('--haproxy', 'print a whole configuration for HAProxy').conflicts('sentinel'),
       ['--zone <zone>', 'prefer the proxies of this zone, in which the application runs'],
-      new Option('--user <name>', 'the address for this user, in place of default').conflicts('only'),
+      new Option(
+        '--user <name>',
+        'the address for this user, in place of default; this works at any cluster',
+      ).conflicts('only'),
       ['--user-password-file <file>', 'with --user: its password, which the cluster knows only as a hash'],
     ],
     async run({ login, say, show, timeoutMs }, _args, options) {
       const { awaitUrl } = await import('./url');
-      const { text, value } = await awaitUrl(login.nodeDir, timeoutMs, { ...options, tls: login.tls === true }, say);
+      const { text, value } = await awaitUrl(login, timeoutMs, { ...options, tls: login.tls === true }, say);
       show(value, text);
     },
   },

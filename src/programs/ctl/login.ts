@@ -22,6 +22,7 @@ export interface TlsFlags {
 export interface ConfigLogin extends TlsFlags {
   readonly servers: readonly TcpAddress[];
   readonly password: string;
+  readonly passwordFile?: string;
   /** The proxy that takes a restore, without TLS, if the login is that of a machine of `slotcache node`. */
   readonly proxy?: TcpAddress & { readonly password: string; readonly path?: string };
   /** The directory of that machine. */

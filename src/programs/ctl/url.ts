@@ -15,7 +15,7 @@ import { directGroupOf, directNameOf, directPortsOf, memberProblem, zoneNameOf }
 import type { ClusterView } from '../../slots';
 import { forHaproxy, forSentinel, fullNameOf } from './entrances';
 import { EXIT, Failure } from './failure';
-import { callerOptions } from './login';
+import { callerOptions, type ConfigLogin } from './login';
 import { findMachineLogin, type MachineLogin } from './machine-login';
 import { lockOutContextOf } from './user-verbs';
 
@@ -38,7 +38,7 @@ type Shown = { readonly value: object; readonly text: string };
 
 /** Waits until the cluster has formed, and the proxy of this machine serves. */
 export async function awaitUrl(
-  directory: string | undefined,
+  given: ConfigLogin & { readonly nodeDir?: string },
   limitMs: number,
   wishes: Wishes,
   say: (line: string) => void,
@@ -50,8 +50,8 @@ export async function awaitUrl(
   let said = '';
   while (performance.now() < endMs) {
     try {
-      const login = findMachineLogin(directory);
-      const url = login === null ? null : await readUrl(login, wishes, say);
+      const login = findMachineLogin(given.nodeDir);
+      const url = login === null ? await urlWithoutMachine(given, wishes, say) : await readUrl(login, wishes, say);
       if (url !== null) return url;
       if (login !== null) reason = "the cluster does not serve yet; 'slotcache status' says why";
     } catch (error) {
@@ -101,6 +101,21 @@ async function readUrl(
   const url = withUser(urlOf(login, user, wantsTls), view, wishes, say);
   if (!haproxy && !sentinel && zone === undefined) return { value: { url }, text: url };
   return entranceOf(new URL(url), login, control, wishes, say);
+}
+
+/** A user's own password needs no secret of a machine, so any cluster can name its address. */
+async function urlWithoutMachine(
+  login: ConfigLogin,
+  wishes: Wishes,
+  say: (line: string) => void,
+): Promise<Shown | null> {
+  const { haproxy, sentinel, user, zone } = wishes;
+  if (user === undefined || (haproxy ?? sentinel ?? zone) !== undefined) return null;
+  const control = new ConfigClient((words, retry) => Caller.send(callerOptions(login, CALL_MS_MAX), words, retry));
+  const proxy = (await control.read('PROXY LIST')).find((row) => row['lease-left-ms'] > 0);
+  if (proxy === undefined) throw new Failure(EXIT.unreachable, "no proxy serves; 'slotcache status' says why");
+  const url = withUser(`redis://${proxy.id.split('/')[0]}`, await control.view(), wishes, say);
+  return { value: { url }, text: url };
 }
 
 /** The cluster has only the hash of a password. So that comes from a file, or a word stands in its place. */

@@ -102,7 +102,7 @@ export abstract class Account extends Totals {
   /** Whether its keys must stay, also those that it shares with an account that evicts. */
   abstract get keepsKeys(): boolean;
 
-  /** Whether its keys may go all the same. */
+  /** Whether its keys may go all the same. That holds only for strings: any other value has such a name by chance. */
   abstract get givesWay(): boolean;
 
   abstract leftRange(): void;

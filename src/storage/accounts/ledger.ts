@@ -17,6 +17,7 @@ import type { Keyspace } from '../keyspace';
 import { memoryUsage, plainMemoryUsage, TABLE_ENTRY_BYTES } from '../memory-usage';
 import { blockBytes, type Address } from '../memory/arena';
 import type { ReclaimJob } from '../memory/reclaimer';
+import { TYPE_STRING } from '../memory/record-kinds';
 import type { Account } from './account';
 import { Accounts } from './accounts';
 import { Census } from './census';
@@ -68,6 +69,7 @@ export class Ledger {
   /** Whether the key is of this account, and no other account keeps it. */
   mayLose(account: Account, record: Address): boolean {
     const { found } = this.accounts;
+    if (account.givesWay && this.keyspace.records.type(record) !== TYPE_STRING) return false;
     let isOwn = false;
     for (let i = this.findAccounts(record) - 1; i >= 0; i--) {
       if (found[i].keepsKeys && !account.givesWay) return false;

@@ -97,7 +97,7 @@ export const VALUES: Readonly<Record<string, Value>> = {
   parameter: 'slowlog-max-len',
   ...each('float ratio json iterator data expansion', '1'),
   ...each('upperbound maxcount maxsize', '1000000000'),
-  ...each('idmp-duration idmp-maxsize', '50'),
+  ...each('idmp-duration idmp-maxsize bytes', '50'),
   ...each('indent newline space', ' '),
   ...each('error error_rate', '0.01'),
   capacity: whole,

@@ -119,7 +119,8 @@ export class SelfCheck {
     const note = (name: string, count: number, text: string): void => {
       const isNew = count > (this.errorCounts.get(name) ?? 0);
       this.errorCounts.set(name, count);
-      if (!isNew) return;
+      // A team that has reached its own limit is no fault of the cluster.
+      if (!isNew || text.startsWith('OOM the limit ')) return;
       const { firstMs, lastMs } = this.errors;
       this.errors = { firstMs: nowMs - lastMs > ERROR_PAUSE_MS_MAX ? nowMs : firstMs, lastMs: nowMs, text };
     };

@@ -170,7 +170,10 @@ export class GroupUsage implements Flushable {
       number: ++this.number,
       slots: this.slots,
       run: runId,
-      rows: quotas.filter(({ bytes }) => bytes > 0 || !isWhole).map(({ bytes, id }) => [id, Math.max(0, bytes)]),
+      // Nobody hears of later changes when a limit is gone, so the last figure must not stay for the next limit.
+      rows: quotas
+        .filter(({ bytes }) => bytes > 0 || !isWhole)
+        .map(({ bytes, id, isShared }) => [id, isShared ? Math.max(0, bytes) : 0]),
       ...(isWhole && { caches: this.quotas.caches.declarations }),
     } satisfies Report);
   }

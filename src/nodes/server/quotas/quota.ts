@@ -15,6 +15,8 @@ import { Account, type Totals } from '../../../storage';
 export type QuotaKind = 'user' | 'tenant' | 'cache' | 'rest';
 
 const SLACK_SHARE = 1 / 8;
+/** This is a share of the slack. */
+const UPKEEP_SHARE = 3 / 4;
 /** Each group is allowed its part of this share of the limit, so that it can evict the older keys and keep a new one. */
 const FLOOR_SHARE = 1 / 8;
 /** What the groups have not told each other yet is at most this share of the limit. */
@@ -98,6 +100,11 @@ export class Quota extends Account {
     // The other groups need a moment to evict in place of this one.
     const mayBeHelped = this.elsewhereBytes > 0 && (this.evicts || this.caches.length > 0);
     return mayBeHelped && this.totalRoomBytes >= -this.slackBytes / 2;
+  }
+
+  /** Whether a write may begin that moves, renews or restores data. A full queue could never drain without those. */
+  get admitsUpkeep(): boolean {
+    return this.totalRoomBytes >= -this.slackBytes * UPKEEP_SHARE;
   }
 
   private get totalRoomBytes(): number {

@@ -7,10 +7,11 @@
  *      does not take keys out of the team's limit;
  *   2. of those, the users whose pattern has the longest text before its first wildcard.
  *
- * Users that are equal in both share the key. The pattern `*` has only the keys that no other pattern matches.
+ * Users that are equal in both share the key. The pattern `*` has only the keys that no other pattern matches, so that its limit
+ * cannot evict those of a small team. That reason is gone if its user refuses writes, and then its protection must cover them.
  */
 import { sum } from '../../../base';
-import { limitsKeys, User } from '../../../parts/acl';
+import { limitsKeys, User, type UserLimits } from '../../../parts/acl';
 import { RANKS, type KeyPattern } from '../../../storage';
 import type { DataNode } from '../data-node';
 import type { Quota } from './quota';
@@ -79,7 +80,7 @@ export class UserQuotas {
     ledger.settle();
     this.entries = new Map();
     for (const { limits, name, ownPatterns } of owners) {
-      const patterns = ownPatterns.map((text) => patternOf(text, limitsKeys(limits)));
+      const patterns = ownPatterns.map((text) => patternOf(text, limits));
       const former = before.get(name);
       const quota = former?.quota ?? quotas.open('user', name, patterns);
       before.delete(name);
@@ -106,14 +107,14 @@ export class UserQuotas {
   }
 }
 
-function patternOf(text: string, hasRule: boolean): KeyPattern {
+function patternOf(text: string, limits: UserLimits): KeyPattern {
   const stem = /^[^*?[\\]*/.exec(text)![0];
   const rest = /^\*+$/.test(text.slice(stem.length)) ? null : text.slice(stem.length);
-  const isAll = stem === '' && rest === null;
+  const isFallback = stem === '' && rest === null && limits.whenFull !== 'refuse';
   return {
     stem,
     rest,
-    rank: isAll ? RANKS.FALLBACK : RANKS.FALLBACK + 1 + stem.length + (hasRule ? RANK_OF_RULES : 0),
+    rank: isFallback ? RANKS.FALLBACK : RANKS.FALLBACK + 1 + stem.length + (limitsKeys(limits) ? RANK_OF_RULES : 0),
   };
 }
 

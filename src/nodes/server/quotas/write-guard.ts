@@ -20,6 +20,10 @@ const REPLY_FACTOR = 4;
 const REPLY_BYTES_MIN = 16 * MIB;
 /** The number of elements from which the size of a large collection is estimated, if a command may replace it. */
 const REPLACED_SAMPLES = 64;
+/** A backup may have a little more than the limit, because the groups learn of each other late. */
+const UPKEEP = /^(?:B?RPOPLPUSH|B?LMOVE|SMOVE|RESTORE)$/;
+/** These are upkeep if their key exists, as that of a lock or a session does. */
+const RENEWAL = /^(?:SET|P?SETEX)$/;
 /** By command and key spec. A full user must not keep another one from copying its keys. */
 const IS_ONLY_READ = commands.all.map(({ keyLayout }) => keyLayout.specs.map(({ flags }) => flags[0] === 'RO'));
 
@@ -58,7 +62,8 @@ export class WriteGuard {
       const quota = this.found[i];
       if (ownBytes > quota.limit) return this.refuse(quota);
       addedBytes = this.makeRoom(quota, database, spec, args, queuedBytes);
-      if (!this.mayGoOn(quota, queuedBytes + addedBytes) || !quota.admitsWrites) return this.refuse(quota);
+      if (!this.mayGoOn(quota, queuedBytes + addedBytes) || !this.mayBegin(quota, database, spec, args))
+        return this.refuse(quota);
     }
     if (transaction !== null) transaction.growthBytes += addedBytes;
     return null;
@@ -82,12 +87,14 @@ export class WriteGuard {
     this.stage = stage;
     for (let i = this.findLacking(spec, args, args.commandEnd - args.commandStart) - 1; i >= 0; i--) {
       const quota = this.found[i];
-      const growthBytes = this.growthOf(quota, dispatch.lastSession!.database, spec, args, 0);
+      const { database } = dispatch.lastSession!;
+      const growthBytes = this.growthOf(quota, database, spec, args, 0);
       this.quotas.eviction.lastWritten = quota;
       // An earlier command may have deleted a large value to make room for this one.
       while (quota.pendingFrees > 0 && keyspace.lazyFrees.pending > 0 && growthBytes > quota.hardRoomBytes)
         keyspace.reclaim(ONE_STEP);
-      if (!this.mayGoOn(quota, growthBytes) || (stage === 'first' && !quota.admitsWrites)) return this.refuse(quota);
+      if (!this.mayGoOn(quota, growthBytes) || (stage === 'first' && !this.mayBegin(quota, database, spec, args)))
+        return this.refuse(quota);
     }
     return null;
   }
@@ -116,6 +123,11 @@ export class WriteGuard {
     for (let i = this.findLacking(call.spec, call.args, bytes) - 1; i >= 0; i--)
       if (!this.mayGoOn(this.found[i], bytes)) return this.refuse(this.found[i]);
     return null;
+  }
+
+  private mayBegin(quota: Quota, database: Database, { name }: CommandSpec, args: ReceivedCommand): boolean {
+    if (quota.admitsWrites || !quota.admitsUpkeep) return quota.admitsWrites;
+    return UPKEEP.test(name) || (RENEWAL.test(name) && database.peek(this.keyAt(args, 1)) !== 0);
   }
 
   private refuse(quota: Quota): string {

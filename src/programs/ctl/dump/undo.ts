@@ -89,11 +89,23 @@ async function confirmAndRun(
   const record = await nodes()
     .then((each) => RestoreRecord.begin(each))
     .catch(() => null);
-  const { standalone } = valuesOf(options);
-  const server = standalone === undefined ? '' : ` --standalone ${shellWord(standalone)}`;
-  const undo = record && `slotcache backups restore --at ${secondText(record.second)} --of-restore${server}`;
+  const undo = record && undoCommandOf(record, context, options);
   if (undo !== null) context.say(`to undo this restore: ${undo}`);
   const { keptText, ...restored } = await prepared.run({ layout, record: record?.add }).finally(() => record?.write());
   if (restored.kept > 0) context.say(keptText);
   showOutcome(context, { ...restored, ...prepared.counts, undo }, prepared.room, '', options);
+}
+
+/** The command that undoes what a record has. It names a single server as this command has. */
+export function undoCommandOf(
+  { second }: RestoreRecord,
+  { login }: VerbContext,
+  options: VerbOptions,
+  ...more: string[]
+): string {
+  const { standalone } = valuesOf(options);
+  if (standalone !== undefined) more.push('--standalone', shellWord(standalone));
+  if (standalone !== undefined && login?.passwordFile !== undefined)
+    more.push('--password-file', shellWord(login.passwordFile));
+  return [`slotcache backups restore --at ${secondText(second)} --of-restore`, ...more].join(' ');
 }

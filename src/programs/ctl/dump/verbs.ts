@@ -81,6 +81,7 @@ export const DUMP_VERBS: readonly (Heading | Verb)[] = [
       ],
       ...PASSES,
       ['--only-missing', 'only the keys that do not exist now; no key is overwritten'],
+      ['--only-expiry', 'with --at: keys that would now expire sooner get that expiry back, and no value changes'],
       ['--yes', 'with --at, --match, --database or --only-missing: do not ask'],
       ['--backup <name>', "in place of a file: a scheduled backup of slotcache node, or 'latest'"],
       ['--with-settings', 'also restore users, settings, slot rules and database modes'],
@@ -140,7 +141,9 @@ async function restore(context: VerbContext, options: VerbOptions): Promise<void
 }
 
 async function undoManaged({ admin, name }: ManagedCluster, options: VerbOptions): Promise<void> {
-  const { flushes: flush, isForced: force, pattern, ...choice } = choiceOf(options);
+  const { flushes: flush, isForced: force, onlyExpiry, pattern, ...choice } = choiceOf(options);
+  if (onlyExpiry)
+    throw new Failure(EXIT.usage, 'the admin has no --only-expiry; name the config servers with --servers');
   const second = (await import('./moment')).secondOf(String(options.at), realClock.wallMs());
   const at = timeText(Math.round(second * SECOND_MS));
   const request = api('POST /plans/undo', { ...choice, name, at, match: pattern ?? undefined, flush, force });

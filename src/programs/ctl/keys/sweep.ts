@@ -2,17 +2,17 @@
  * The steps of `slotcache keys delete` and `keys expire`. They record their keys as a restore does, so the undo touches no others.
  */
 import { periodMs, periodRule, SECOND_MS, shownWord, sum } from '../../../base';
-import { hasKeys, KeySweep, RestoreRecord, secondText } from '../../../operations';
+import { hasKeys, KeySweep, RestoreRecord } from '../../../operations';
 import { countText, shellWord } from '../../../parts/documents';
 import { choiceOf } from '../dump/choice';
 import { askForPassword, membersOf, targetOf } from '../dump/steps';
+import { undoCommandOf } from '../dump/undo';
 import { EXIT, Failure } from '../failure';
-import { valuesOf, type VerbContext, type VerbOptions } from '../verb';
+import { type VerbContext, type VerbOptions } from '../verb';
 
 /** @param time null deletes the keys */
 export async function sweepKeys(context: VerbContext, time: string | null, options: VerbOptions): Promise<void> {
   const [pattern] = context.args;
-  const { standalone } = valuesOf(options);
   if (context.namesAdmin === true)
     throw new Failure(
       EXIT.usage,
@@ -38,12 +38,13 @@ export async function sweepKeys(context: VerbContext, time: string | null, optio
   });
   const record = await RestoreRecord.begin(nodes);
   if (record === null && hasHistory) throw new Failure(EXIT.refused, 'the history is gone, so nothing was changed');
-  const more = [time === null && '--only-missing', standalone && `--standalone ${shellWord(standalone)}`].filter(
-    Boolean,
-  );
-  const undo =
-    record && [`slotcache backups restore --at ${secondText(record.second)} --of-restore`, ...more].join(' ');
-  if (undo !== null) context.say(`to undo this: ${undo}`);
+  const undoBy = (option: string): string | null => record && undoCommandOf(record, context, options, option);
+  const undo = undoBy(time === null ? '--only-missing' : '--only-expiry');
+  if (undo !== null) {
+    context.say(`to undo this: ${undo}`);
+    if (time !== null) context.say(`and for the keys that are gone by then: ${undoBy('--only-missing')}`);
+    context.say('Keys that return have their values of that second.');
+  }
   const changed = await sweep.run(record?.addAtOnce);
   const done = time === null ? `deleted ${countText(changed)} keys` : `${countText(changed)} keys expire in ${time}`;
   context.show({ matched, changed, undo }, done);

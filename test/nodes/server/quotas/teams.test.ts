@@ -130,7 +130,24 @@ test('the groups refuse together, and status and users name the user', async () 
     .toMatch(/user-memory-low.*users set logins --memory SIZE/s);
   expect(await ctl('users')).toMatch(/memory=2mb when-full=refuse connections=5.*\nlogins /s);
   expect(await ctl('users set logins --memory 1mb')).toMatch(/^[1-9].*must be deleted before it can write again/s);
+  expect(await ctl('url --user logins')).toMatch(/\nredis:\/\/logins:PASSWORD@127\.0\.0\.1:\d+$/);
   expect(await ctl('users set lugins --memory 1mb')).toMatch(/^[1-9].*there is no user lugins/);
+});
+
+test('what the other groups had under a former limit does not count for a new one', async () => {
+  const { as, cluster, ctl, usageOf } = await open({ groups: 3, replicas: 0 });
+  const pages = await as('pages');
+  const write = (count: number) =>
+    Promise.all(Array.from({ length: count }, (_, i) => pages.set(`pages:${i}`, randomBytes(950))));
+  await ctl('users set pages --memory 20mb --when-full evict');
+  await write(9000);
+  await ctl('users set pages --memory none');
+  await cluster.settled();
+  await (await connect(cluster.url)).command('FLUSHALL');
+  await write(500);
+  await ctl('users set pages --memory 1mb');
+  await write(500);
+  expect(await usageOf('pages')).toMatchObject({ keys: 500, evictedKeys: 0, limitBytes: MIB });
 });
 
 test('keys that cannot be evicted raise memory-low before a write fails', async () => {

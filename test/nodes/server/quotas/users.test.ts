@@ -2,11 +2,14 @@
  * The limits of users and fair eviction at a single server.
  */
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
+import { connect as connectSocket } from 'node:net';
 import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { connect, type Client } from 'slotcache';
 import { openCache } from 'slotcache/cache';
 import { startServer } from 'slotcache/testing';
 import { MIB } from '../../../../src/base';
+import { sleep } from '../../../harness/until';
 
 const sets = (prefix: string, from: number, count: number, ...more: (string | number)[]) =>
   Array.from({ length: count }, (_, i) => ['SET', `${prefix}${from + i}`, randomBytes(950), ...more]);
@@ -67,6 +70,31 @@ describe('a limit of memory', () => {
     expect(await shop.command('EXISTS', 'shop:0')).toBe(1);
     await shop.command('DEL', ...Array.from({ length: 100 }, (_, i) => `shop:${i}`));
     expect(await fill(shop, 'shop:new', 50)).toEqual([]);
+  });
+
+  test('lets a full user work off its queue, renew a lock and restore a key', async () => {
+    const { team } = await open();
+    const shop = await team('shop', 'memory=1mb when-full=refuse');
+    await shop.pipeline([
+      ['RPUSH', 'shop:wait', 'job'],
+      ['SET', 'shop:lock', 'mine'],
+    ]);
+    expect(await fill(shop, 'shop:', 2000)).toHaveLength(1);
+    const take = "return redis.call('RPOPLPUSH', KEYS[1], KEYS[2])";
+    expect(await shop.command('EVAL', take, 2, 'shop:wait', 'shop:active')).toBe('job');
+    const [dump] = await shop.pipeline([
+      ['EVAL', "return redis.call('RESTORE', KEYS[2], 0, redis.call('DUMP', KEYS[1]))", 2, 'shop:0', 'shop:copy'],
+    ]);
+    expect([dump, await shop.command('SET', 'shop:lock', 'mine', 'PX', 9000)]).toEqual(['OK', 'OK']);
+    await expect(shop.command('SET', 'shop:new', 1)).rejects.toThrow(/^OOM/);
+  });
+
+  test('of a user that has all keys and refuses also covers those of a narrower login', async () => {
+    const { admin, count, say, team } = await open({ 'maxmemory-policy': 'allkeys-lru' });
+    await say('ACL SETUSER app ~* +@all memory=1mb when-full=refuse');
+    await team('login');
+    expect(await fill(admin, 'login:', 2000)).toEqual([expect.stringContaining('of the user app')]);
+    expect(await count('login:*')).toBeLessThan(1100);
   });
 
   test('counts the keys that were there before, and follows a change', async () => {
@@ -153,11 +181,13 @@ describe('openCache', () => {
     const { admin, count, say, urlOf } = await open();
     await say('ACL SETUSER app on >secret ~* &* +@all -@admin -@dangerous');
     await admin.command('SET', '{pages:7}:profile', 'not of the cache');
+    await admin.command('HSET', '{pages:7:profile}', 'neither', 1);
     await using cache = await openCache({ name: 'pages', url: urlOf('app'), maxmemory: '2mb' });
     await load(cache, 6000);
     expect(await count('*')).toBeGreaterThan(1500);
     expect(await count('*')).toBeLessThan(2200);
     expect(await say('GET {pages:7}:profile')).toBe('not of the cache');
+    expect(await say('EXISTS {pages:7:profile}')).toBe(1);
   });
 
   test.for(['noeviction', 'volatile-lru', 'allkeys-lru'])('gives way to all other keys: %s', async (policy) => {
@@ -199,6 +229,19 @@ describe('the limits of clients', () => {
     expect(Number(await say('GET shop:n'))).toBeLessThan(300);
     expect(await counted).toEqual(Array.from({ length: 300 }, (_, i) => i + 1));
     expect(performance.now() - startMs).toBeGreaterThan(450);
+  });
+
+  test('a command that waits for the rate takes nothing for a client that has left', async () => {
+    const { say, server } = await open();
+    await say('ACL SETUSER shop on >secret ~* +@all rate=1');
+    const socket = connectSocket(server.port, '127.0.0.1');
+    socket.write('AUTH shop secret\r\nPING\r\nBLPOP jobs 0\r\n');
+    await once(socket, 'data');
+    socket.destroy();
+    await expect.poll(() => say('CLIENT LIST'), { interval: 10 }).not.toContain('user=shop');
+    await say('RPUSH jobs a');
+    await sleep(1200);
+    expect(await say('LLEN jobs')).toBe(1);
   });
 
   test('a client is kept out by its name or its host', async () => {
