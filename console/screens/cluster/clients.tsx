@@ -111,8 +111,15 @@ function Usage({ cluster, load }: { cluster: string; load: Load }) {
         shownAtFirst={10}
         empty="No user is connected."
         columns={[
-          { title: 'User', value: ({ kind, name }) => ({ user: name, cache: `cache ${name}`, rest: 'other keys' })[kind] },
-          { title: 'Connections', unit: 'count', value: ({ connections, kind }) => (kind === 'user' ? connections : null) },
+          {
+            title: 'User',
+            value: ({ kind, name }) => ({ user: name, cache: `cache ${name}`, rest: 'other keys' })[kind],
+          },
+          {
+            title: 'Connections',
+            unit: 'count',
+            value: ({ connections, kind }) => (kind === 'user' ? connections : null),
+          },
           ...(countsKeys ? ofKeys : []),
           { title: 'Refused', unit: 'count', value: ({ refusals }) => refusals, isOptional: true },
           { title: 'Delayed', unit: 'count', value: ({ delays }) => delays, isOptional: true },
