@@ -249,9 +249,9 @@ export class ControlPlaneClient implements ViewFollower {
     });
   }
 
-  /** Asks the config servers to keep a setting for all proxies. The next view shows whether they have. */
-  storeSetting(name: string, value: string): void {
-    this.link.ask(['COMMON', 'SET', 'proxy-setting', name, value], () => undefined);
+  /** The config servers refuse this until all proxies have middleware. The next view shows whether they have taken it. */
+  requireMiddleware(): void {
+    this.link.ask(['COMMON', 'SET', 'proxy-setting', 'require-middleware', 'yes', 'UNANIMOUS'], () => undefined);
   }
 
   /** `answered` is not called while no config server is connected. */

@@ -118,7 +118,7 @@ const FEATURE_SETTINGS = {
       does: 'Milliseconds that middleware may take before it passes a command on, and again after the reply.',
     }),
     'require-middleware': oneOf('auto', ['auto', 'yes', 'no'], {
-      does: 'With yes, a proxy without middleware serves nobody. The first proxy that has a `middleware` changes auto to yes for its cluster.',
+      does: 'With yes, a proxy without middleware serves nobody. Once all proxies of a cluster have a `middleware`, auto becomes yes.',
     }),
     'trust-scripts': yesNo(false, {
       does: 'Runs the scripts and functions whose calls cannot be checked, as those of restricted users at stock servers.',

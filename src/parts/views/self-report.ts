@@ -54,7 +54,8 @@ const SELF_REPORT = v.object({
   certificateEnd: TEXT,
   /** The load of a proxy's clients, only while the leader asks for it; see parts/sessions/load-report.ts. */
   load: v.exactOptional(v.string()),
-  lacksMiddleware: v.exactOptional(v.boolean()),
+  /** Whether a proxy has middleware, or lacks some that its cluster requires. */
+  middleware: v.exactOptional(v.picklist(['present', 'lacking'])),
   settingFault: v.exactOptional(SETTING_FAULT),
   /** The version of the newest setting of the cluster that a proxy has applied or refused. */
   settingsVersion: v.exactOptional(v.number()),

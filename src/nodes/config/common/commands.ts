@@ -25,11 +25,14 @@ export const COMMON_COMMANDS: Readonly<Record<string, Declaration>> = {
     run: ({ state, status }) => value(describeDaemons(state, status)),
   },
   'COMMON SET': {
-    usage: 'setting|library|proxy-setting name content [NEW] [REPLACES version] [CLUSTER id]',
-    does: 'Keeps a value for all servers or proxies, if the name belongs to the cluster. The value is not checked. NEW: only if that name is not kept yet. REPLACES: only if the entry is no newer than this. CLUSTER: only in this cluster.',
+    usage: 'setting|library|proxy-setting name content [NEW] [REPLACES version] [CLUSTER id] [UNANIMOUS]',
+    does: 'Keeps a value for all servers or proxies, if the name belongs to the cluster. The value is not checked. NEW: only if that name is not kept yet. REPLACES: only if the entry is no newer than this. CLUSTER: only in this cluster. UNANIMOUS: only if all proxies have middleware.',
     run({ args: [kind, name, content], options, state, status }) {
       const early = name === 'require-middleware' ? refusalBeforeUpgrade(`${name} can be set`, state, status) : null;
       if (early !== null) return error(early);
+      const hasMiddleware = (runId: string): boolean => status.reports?.ofProxy(runId)?.middleware === 'present';
+      if (options.has('UNANIMOUS') && !state.proxies.values().every(({ runId }) => hasMiddleware(runId)))
+        return error('REFUSED not all proxies have middleware');
       if ((options.get('CLUSTER') ?? state.clusterId) !== state.clusterId)
         return error('ERR these config servers belong to another cluster');
       const replaces = options.has('NEW') ? '0' : options.get('REPLACES');

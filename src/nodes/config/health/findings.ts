@@ -154,7 +154,7 @@ function* proxyFindings(state: ConfigState, status: ClusterStatus): Iterable<Fin
       const { cause, remedy } = diagnoseAny(faults[0].reason, DATA_NODE_LOGIN);
       yield critical('unreachable', `It cannot use ${nodesText(faults)}: ${cause}.`, remedy);
     }
-    if (report.lacksMiddleware === true)
+    if (report.middleware === 'lacking')
       yield critical(
         'no-middleware',
         'It lacks the middleware that the proxies of this cluster must have, so it serves nobody.',

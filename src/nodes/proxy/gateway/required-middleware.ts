@@ -2,10 +2,12 @@
  * RequiredMiddleware: keeps a proxy without middleware from serving a cluster whose other proxies have some. It would store the keys
  * of a tenant under other names, and show it those of all others.
  *
- * The first proxy that has the setting `middleware` sets `require-middleware` for the whole cluster. That stays until an operator
- * changes it, so it also holds when all proxies restart without their file.
+ * A proxy that has the setting `middleware` sets `require-middleware` for the whole cluster, once all proxies have some. So a
+ * cluster that has always had both kinds goes on. The setting stays until an operator changes it, and so it also holds when all
+ * proxies restart without their file.
  */
 import { FLAG_NO_AUTH, type CommandSpec } from '../../../commands';
+import type { SelfReport } from '../../../parts/views';
 import type { Session } from '../clients/session';
 import type { ProxyNode } from '../proxy-node';
 
@@ -13,18 +15,21 @@ const LACKING =
   "CLUSTERDOWN this proxy lacks the middleware of its cluster, so it serves nobody; 'slotcache status' has the remedy";
 /** Clients of Sentinel must learn that they should ask another one. */
 const WITHOUT_DATA = /^(?:SENTINEL |INFO$)/;
-/** Config servers refuse the setting until all daemons know it. */
-const ASK_EVERY_TICKS = 5;
 
 export class RequiredMiddleware {
-  private ticks = 0;
-
   constructor(private readonly node: ProxyNode) {}
 
   get isLacking(): boolean {
+    return this.node.settings.values['require-middleware'] === 'yes' && !this.isPresent;
+  }
+
+  get report(): Pick<SelfReport, 'middleware'> {
+    return this.isPresent ? { middleware: 'present' } : this.isLacking ? { middleware: 'lacking' } : {};
+  }
+
+  private get isPresent(): boolean {
     const { login, middleware, settings } = this.node;
-    const { values } = settings;
-    return values['require-middleware'] === 'yes' && values.middleware === '' && !middleware?.length && login === null;
+    return settings.values.middleware !== '' || (middleware?.length ?? 0) > 0 || login !== null;
   }
 
   refusalOf(session: Session, spec: CommandSpec): string | null {
@@ -44,7 +49,6 @@ export class RequiredMiddleware {
   tick(): void {
     const { controlPlane, settings } = this.node;
     const isUndecided = settings.values.middleware !== '' && settings.values['require-middleware'] === 'auto';
-    if (isUndecided && controlPlane?.connectedTo != null && this.ticks++ % ASK_EVERY_TICKS === 0)
-      controlPlane.storeSetting('require-middleware', 'yes');
+    if (isUndecided && controlPlane?.connectedTo != null) controlPlane.requireMiddleware();
   }
 }

@@ -79,7 +79,7 @@ export class SelfCheck {
       clientError: this.lastingError() || this.comingError(),
       refusal: this.lastingRefusal(),
       certificateEnd: certificateEndOf(this.node.serverSockets),
-      ...(this.node.requiredMiddleware.isLacking && { lacksMiddleware: true }),
+      ...this.node.requiredMiddleware.report,
     });
   }
 

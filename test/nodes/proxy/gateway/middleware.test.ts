@@ -254,7 +254,7 @@ test.each([
   expect(await direct.command('KEYS', '*')).toEqual(['other']);
 });
 
-test('once a proxy of a cluster has middleware, those without any serve nobody', async () => {
+test('once all proxies of a cluster have middleware, one without any serves nobody', async () => {
   build();
   await using cluster = await startCluster({ groups: 1, replicas: 0, configs: 1 });
   const [folder, port, config] = [makeFolder(), freePort(), `127.0.0.1:${cluster.node('config 1').port}`];
@@ -264,6 +264,12 @@ test('once a proxy of a cluster has middleware, those without any serve nobody',
   writeFileSync(join(folder, 'a.mjs'), `import { keyPrefix } from 'slotcache'; export default [${TENANT}];`);
   const flags = `--port ${port} --bind 127.0.0.1 --config-servers ${config} --middleware a.mjs`.split(' ');
   await new Daemon('dist/bin/cache-proxy.js', flags, folder).says(/Ready to accept/);
+  await sleep(2500);
+  expect(await get(cluster.url)).toBeNull();
+  await cluster.kill('proxy 1');
+  await expect.poll(() => ctl(`proxies remove 127.0.0.1:${cluster.port}`)).toMatch(/^0/);
+  await expect.poll(() => ctl('--json raw COMMON LIST')).toContain('require-middleware');
+  await cluster.restart();
   await expect.poll(() => get(cluster.url).catch(String)).toContain('lacks the middleware');
   expect(await (await connect(`127.0.0.1:${port}`)).command('SET', 'k', 'v')).toBe('OK');
   await expect.poll(() => ctl('status')).toContain('no-middleware');
