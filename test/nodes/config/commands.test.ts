@@ -301,7 +301,7 @@ describe('the commands', () => {
         "USER DELETE name",
         "COMMON LIST",
         "COMMON DAEMONS",
-        "COMMON SET setting|library|proxy-setting name content [NEW] [REPLACES version] [CLUSTER id]",
+        "COMMON SET setting|library|proxy-setting name content [NEW] [REPLACES version] [CLUSTER id] [UNANIMOUS]",
         "COMMON UNSET setting|library|proxy-setting name",
         "COMMON AWAIT [host:port]",
         "DUALWRITE START [FROM host:port] [TO host:port] [FORCE] [FEED feed] [SKIPUNKNOWNKEYS] [MASTERNAME name] [ACCESS json]",

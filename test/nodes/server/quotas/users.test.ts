@@ -52,6 +52,8 @@ describe('a limit of memory', () => {
     await fill(blog, 'blog:', 3000);
     await fill(admin, 'other:', 100);
     expect(await fill(shop, 'shop:', 10_000)).toEqual([]);
+    // The periodic work evicts what the last write has added.
+    await expect.poll(async () => (await usageOf('shop')).bytes).toBeLessThanOrEqual(2 * MIB);
     const { bytes, evictedKeys, keys } = await usageOf('shop');
     expect(bytes / (2 * MIB)).toBeCloseTo(1, 1);
     expect([await count('shop:*'), await count('blog:*'), await count('other:*')]).toEqual([keys, 3000, 100]);
