@@ -5,9 +5,9 @@
  * preview stays. Both go in short steps, and rest after each for as long as it took. So they slow down when the cluster does.
  */
 import { Bytes, CacheError, quote } from '../base';
-import { completeInfo, type RestoreContext } from './backup/restore';
+import { filledDatabases, type RestoreContext } from './backup/restore';
 import { Sender, type Answer } from './backup/sender';
-import { poll, rest } from './context';
+import { rest } from './context';
 import { KeySet } from './history/key-set';
 
 const SCAN_COUNT = 500;
@@ -40,10 +40,7 @@ export class KeySweep {
 
   static async prepare(context: RestoreContext, options: SweepOptions): Promise<KeySweep> {
     const sweep = new KeySweep(context, options);
-    const info = await poll(context, () => completeInfo(context));
-    const used = Array.from(info.matchAll(/^db(\d+):keys=[1-9]/gm), ([, index]) => Number(index));
-    for (const database of used.filter((each) => options.databases?.includes(each) !== false))
-      await sweep.find(database);
+    for (const database of await filledDatabases(context, options.databases)) await sweep.find(database);
     return sweep;
   }
 

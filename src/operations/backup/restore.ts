@@ -156,3 +156,10 @@ async function ask({ connect, patienceMs, world }: RestoreContext, ...command: C
   if (reply instanceof CacheError) throw new CacheError(isPassing(reply) ? 'UNKNOWN_OUTCOME' : 'REPLY', reply.message);
   return reply;
 }
+
+/** The databases that have keys now. @param chosen the default is all */
+export async function filledDatabases(context: RestoreContext, chosen?: readonly number[]): Promise<number[]> {
+  const info = await poll(context, () => completeInfo(context));
+  const all = Array.from(info.matchAll(/^db(\d+):keys=[1-9]/gm), ([, index]) => Number(index));
+  return all.filter((database) => chosen?.includes(database) !== false);
+}

@@ -12,10 +12,9 @@ import type { Layout } from '../backup/layout';
 import { applyLibraries, NO_LIBRARIES, planLibraries, type LibraryPlan } from '../backup/libraries';
 import { failureText, type Loaded } from '../backup/load-rdb';
 import { COMPARED_BYTES_MAX } from '../backup/present-keys';
-import { completeInfo, restore, slotFinderOf, type RestoreContext, type Restored } from '../backup/restore';
+import { filledDatabases, restore, slotFinderOf, type RestoreContext, type Restored } from '../backup/restore';
 import { densityOf, Room } from '../backup/room';
 import { Sender } from '../backup/sender';
-import { poll } from '../context';
 import { KeySet } from './key-set';
 import type { RebuildOptions } from './rebuild';
 import { requireScratch } from './scratch';
@@ -193,12 +192,9 @@ class Plan {
   /** Deletes the chosen keys that the restore lacks. It must be called after the last `add`. */
   async addDeletions(): Promise<void> {
     const { options, restored, sender, target } = this;
-    const info = await poll(target, () => completeInfo(target));
-    for (const [, index] of info.matchAll(/^db(\d+):keys=[1-9]/gm)) {
-      const database = Number(index);
+    for (const database of await filledDatabases(target, options.databases)) {
       const goes = (key: Bytes): boolean =>
         !restored.has(database, key) && isChosen(options, database, key) && options.covers?.(database, key) !== false;
-      if (options.databases?.includes(database) === false) continue;
       let cursor = '0';
       do {
         const words = ['SCAN', cursor, 'MATCH', options.pattern ?? '*', 'COUNT', KEYS_AT_ONCE];
