@@ -20,6 +20,7 @@ const programs = {
   'bin/cluster/reaper': 'src/programs/local/reaper.ts',
   'bin/cluster/backup-taker': 'src/programs/machine/backup-taker.ts',
   'bin/cache/server': 'src/programs/daemon/shared-cache.ts',
+  'bin/cache/relay': 'src/programs/daemon/relay-thread.ts',
   'bin/cache/next-handler': 'src/cache/next/handler.ts',
   'bin/server/job': 'src/programs/daemon/job-thread.ts',
   'bin/admin/loader': 'src/programs/daemon/backup-loader.ts',
@@ -35,12 +36,14 @@ const json = { 'small/json': 'src/base/json.ts' };
 const REQUIRING_FILE = 'dist/required.cjs';
 /**
  * Tools such as the standalone build of Next.js copy only the files that a program refers to. This function is never called. It
- * names the program of a local cache and the addons, in forms that bundlers leave alone. Turbopack follows the first, and
+ * names the programs of a local server and of a relay, and the addons, in forms that bundlers leave alone. Turbopack follows the first, and
  * @vercel/nft the others.
  */
 const TRACED_FILES = `exports.traced = () => {
   require("child_process").fork("./bin/cache/server.js");
   require("child_process").fork(require("path").join(__dirname, "bin/cache/server.js"));
+  require("child_process").fork("./bin/cache/relay.js");
+  require("child_process").fork(require("path").join(__dirname, "bin/cache/relay.js"));
 ${readdirSync('native')
   .filter((name) => name.endsWith('.node'))
   .map((name) => `  require("fs").statSync(require("path").join(__dirname, "../native/${name}"));\n`)

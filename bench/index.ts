@@ -64,6 +64,7 @@ import { benchTeams } from './teams';
 import { benchTenants } from './tenants';
 import { benchTurns } from './turns';
 import { benchUnusual } from './unusual';
+import { benchUrl } from './url';
 import { benchWays } from './ways';
 import { benchWide } from './wide';
 
@@ -112,6 +113,7 @@ Questions
   console      the console with 100 clusters and 1,000 simulated nodes: size, first paint, CPU of the browser and of cache-admin
   analysis     speed and memory of the analysis of an RDB file: cachectl and redis-check-rdb
   library      what middleware costs a proxy, and createCache beside lru-cache
+  url          CPU of the options of openRedis beside a plain ioredis, and of slotcache run beside HAProxy
   teams        the CPU for the limits of a user, and how closely it keeps to its memory
   tenants      a tenant beside one that makes mistakes, and the CPU for 10,000 tenants
   shared       openCache with four workers and a trace, beside lru-cache and Keyv with Redis
@@ -214,6 +216,7 @@ const QUESTIONS: ReadonlyMap<string, Bench> = new Map([
   ['replication', benchReplication],
   ['library', benchLibrary],
   ['teams', benchTeams],
+  ['url', benchUrl],
   ['tenants', benchTenants],
   ['shared', benchShared],
   ['shared-costs', benchSharedCosts],

@@ -93,7 +93,14 @@ const CALLS = {
   tagged: (atOnce) => repeat(atOnce, () => miss((key) => ({ tags: [key, `team:${Math.floor(fresh / 100)}`] }))),
   async many() {
     const keys = () => Array.from({ length: 100 }, () => `new:${fresh++}`);
-    return 100 * (await repeat(1, () => cache.fetchMany(keys(), (missing) => missing.map(documentOf)), 60));
+    return (
+      100 *
+      (await repeat(
+        1,
+        () => cache.fetchMany(keys(), (missing) => new Map(missing.map((key) => [key, documentOf(key)]))),
+        60,
+      ))
+    );
   },
 };
 

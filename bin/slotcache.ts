@@ -9,6 +9,8 @@ useCompileCache();
 const args = process.argv.slice(2);
 if (args[0] === 'node') {
   await (await import('../src/programs/machine/program')).runMachine(args.slice(1));
+} else if (args[0] === 'run') {
+  await (await import('../src/programs/ctl/project/run')).runWithUrl(args.slice(1));
 } else if (!startsLocalCluster(args)) {
   await (await import('../src/programs/ctl/main')).runCommandLine(args);
 } else {

@@ -239,14 +239,14 @@ async function startSentinelSetup(valkey: Program): Promise<{ processes: ServerP
   return { processes: [...processes, balancer], sides };
 }
 
-function haproxy(masterPort: number, authorityFile: string): Program {
+export function haproxy(masterPort: number, authorityFile?: string): Program {
   return {
     name: 'HAProxy',
     command: 'haproxy',
     serve(port) {
       const file = join(scratchDirectory(), 'haproxy.cfg');
       const timeouts = ['connect', 'client', 'server'].map((name) => `timeout ${name} 1m`);
-      const server = `server master 127.0.0.1:${masterPort} ssl ca-file ${authorityFile}`;
+      const server = `server master 127.0.0.1:${masterPort}${authorityFile === undefined ? '' : ` ssl ca-file ${authorityFile}`}`;
       writeFileSync(
         file,
         ['global', 'maxconn 1000', 'listen valkey', `bind 127.0.0.1:${port}`, ...timeouts, server, ''].join('\n'),

@@ -1,7 +1,7 @@
 /**
  * All actions.
  */
-import { IS_SINGLE } from '../core/mode';
+import { IS_LOCAL, IS_SINGLE } from '../core/mode';
 import * as access from './access';
 import type { Action } from './action';
 import * as backups from './backups';
@@ -34,6 +34,8 @@ const OF_ADMIN = [
   access,
 ];
 
-export const ACTIONS = (IS_SINGLE ? [single, control, clients, keys] : OF_ADMIN)
+export const ACTIONS = (
+  IS_LOCAL ? [{ ...keys, undoKeys: {} }] : IS_SINGLE ? [single, control, clients, keys] : OF_ADMIN
+)
   .flatMap((exports): object[] => Object.values(exports))
   .filter((each): each is Action => 'verb' in each);

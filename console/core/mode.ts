@@ -1,7 +1,10 @@
 /**
  * `cachectl console` serves this page for a single cluster. It then leaves out all that needs the admin or the agents.
  */
-export const IS_SINGLE = globalThis.document?.documentElement.dataset['mode'] === 'single';
+const mode = globalThis.document?.documentElement.dataset['mode'];
+/** With `--project`, it shows only the keys of a local server. */
+export const IS_LOCAL = mode === 'local';
+export const IS_SINGLE = mode === 'single' || IS_LOCAL;
 
 /** The name of that cluster in addresses. */
 export const SINGLE_NAME = 'cluster';

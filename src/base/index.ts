@@ -98,6 +98,7 @@ export { backOffMs, jitterMs } from './back-off';
 export { appendTo, groupBy, sum } from './lists';
 export { collect, removeFileLater, replaceFile, replaceFileLater, type Pieces, type Saved } from './replace-file';
 export { DAY_MS, ENDLESS_MINUTES, GIB, HOUR_MS, KIB, MIB, MINUTE_MS, periodMs, periodRule, SECOND_MS } from './units';
+export { fakedWallMs, TestClock } from './system/test-clock';
 export { testBeds, type TestBedLink } from './system/test-beds';
 export { alignedTimers } from './system/aligned-timers';
 export { LocalHealth } from './system/local-health';

@@ -52,6 +52,8 @@ export interface World {
   readonly memory?: ProcessMemory;
   /** @internal A test sets the time of all nodes at once, so they follow each step without asking. */
   readonly trustsClock?: true;
+  /** @internal INFO then says so, because a test may use such a server although its environment names it. */
+  readonly isOfTestKit?: true;
 }
 
 /** @internal */

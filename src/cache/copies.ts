@@ -80,7 +80,7 @@ export class Copies {
     const sentMs = link.clock.wallMs();
     const reply = host.isInDoubt(key) ? Promise.resolve(null) : link.send('GET', name).catch(host.report);
     const value = reply.then((bytes) => {
-      const stored = Stored.of(bytes, host.options.frozen);
+      const stored = Stored.of(bytes, host.options.frozen, host.options.codecs);
       entry.request = null;
       near.fill(key, entry, stored, sentMs);
       if (stored !== null && this.unannounced.size < EARLY_CELLS_MAX) this.announce(entry.cell, sentMs);

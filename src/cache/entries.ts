@@ -172,7 +172,7 @@ export class Entries {
     await link.insist(() => link.send('PING')).catch(ignore);
     // The writes have their replies by now, so this comes after their requests to the registry.
     await this.copies.leave();
-    link.close();
+    await link.close();
   }
 
   /** A value that was stored without tags would escape their invalidation, so it is missing for a fetch that has some. */
@@ -184,7 +184,7 @@ export class Entries {
 
   valueOf(key: string, stored: Stored): unknown {
     const value = stored.read();
-    const cause = 'it comes from another program, or from a runtime with another serialisation';
+    const cause = 'it needs another codec, or comes from another program or from a runtime with another serialisation';
     if (value === undefined) this.report(new CacheError('BAD_VALUE', `the value of '${key}' cannot be read: ${cause}`));
     return value;
   }
@@ -297,6 +297,7 @@ export class Entries {
 
 /** A fetch may name tags that the value was not stored with. They count too. */
 function taggingUnder({ tags }: Policy, stored: Tagging | null): Tagging | null {
-  if (stored === null || tags.every((tag) => stored.tags.includes(tag))) return stored;
+  // A fetch usually names the same tags as the one that has stored the value, and in the same order.
+  if (stored === null || tags.every((tag, i) => stored.tags[i] === tag)) return stored;
   return { since: stored.since, tags: [...new Set([...stored.tags, ...tags])] };
 }

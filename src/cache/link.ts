@@ -3,14 +3,25 @@
  * Invalidations come over the same connection as the replies.
  */
 import type { Socket } from 'node:net';
-import { CacheError, realClock, realTimers, testBeds, within, type TestBedLink } from '../base';
+import {
+  CacheError,
+  fakedWallMs,
+  ignore,
+  realClock,
+  realTimers,
+  testBeds,
+  TestClock,
+  within,
+  type TestBedLink,
+} from '../base';
 import { addressText, type Client } from '../net';
 import { connectTo } from '../parts/external/connect';
 import type { CommandArgument, PushReply, Reply } from '../resp';
 import { LocalServer } from './local-server';
 import type { Checked } from './options';
-import { PrivateServer } from './private-server';
+import { awaitedClockOf, PrivateServer } from './private-server';
 import { isOutage, keepingAlive, quietNetwork, Remote } from './remote';
+import { toldTimeIn } from './test-time';
 
 export interface LinkEvents {
   /** Null stands for all keys. */
@@ -28,6 +39,9 @@ const SILENT_CHECKS_MAX = 4;
 /** In a failover, a write can lose its connection to the master, and then one to a proxy that still waits for that master. */
 const REPEATS_MAX = { usual: 1, withSentinels: 4 };
 const RETRY_MS = { first: 50, max: 2000 };
+
+/** How many caches of this test's own thread use each server, by its folder. */
+const usersInTest = new Map<string, number>();
 
 export class Link {
   readonly local: LocalServer | PrivateServer | null;
@@ -51,12 +65,15 @@ export class Link {
     private readonly options: Checked,
     private readonly events: LinkEvents,
   ) {
-    this.local = options.private
-      ? new PrivateServer(options)
-      : options.url === undefined
-        ? new LocalServer(options)
-        : null;
+    // The programs that a test starts share its cache, even while the test waits for them. So that needs a process of its own.
+    this.local =
+      options.private && (options.test === null || process.platform === 'win32')
+        ? new PrivateServer(options)
+        : options.url === undefined
+          ? new LocalServer(options)
+          : null;
     this.finder = this.local ?? new Remote(options.url!, options);
+    this.countUsers(1);
   }
 
   get address(): string {
@@ -114,10 +131,25 @@ export class Link {
     }
   }
 
-  close(): void {
-    if (!this.isClosed && this.local instanceof PrivateServer) this.local.close();
+  async close(): Promise<void> {
+    const { client, isClosed, local } = this;
     this.isClosed = true;
+    if (!isClosed && local instanceof PrivateServer) local.close();
+    // The next test of the file expects an empty cache.
+    if (!isClosed && this.countUsers(-1) === 0 && client !== null)
+      await keepingAlive(within(realTimers, this.options.timeoutMs, '', (local as LocalServer).reset(client))).catch(
+        ignore,
+      );
     this.socket?.destroy();
+  }
+
+  /** Returns null unless this thread runs a test, and the server is that test's. */
+  private countUsers(change: number): number | null {
+    const { local, options } = this;
+    if (!(local instanceof LocalServer) || options.test?.isOwn !== true) return null;
+    const count = (usersInTest.get(local.folder) ?? 0) + change;
+    usersInTest.set(local.folder, count);
+    return count;
   }
 
   private async connect(isOpening: boolean): Promise<void> {
@@ -158,7 +190,9 @@ export class Link {
     this.failures = 0;
     const [, port] = /^(?:127\.0\.0\.1|localhost):(\d+)$/.exec(this.address) ?? [];
     const bed = testBeds().get(Number(port));
-    this.clock = bed?.clock ?? REAL_CLOCK;
+    if (local instanceof LocalServer && options.test !== null)
+      this.clock = awaitedClockOf(new TestClock(options.test.isOwn ? fakedWallMs : toldTimeIn(local.folder)));
+    else this.clock = bed?.clock ?? REAL_CLOCK;
     bed?.resetListeners.add(this.dropAll);
   }
 

@@ -124,7 +124,7 @@ export class Loads {
     const isEarly = askedMs <= flight.beganMs;
     // The caller whose loader has run needs no copy.
     if (flight.starter === fetch && isEarly && host.options.frozen !== true) return flight.loaded;
-    const stored = Stored.of(bytes, host.options.frozen);
+    const stored = Stored.of(bytes, host.options.frozen, host.options.codecs);
     if (!isEarly && !(await this.isCurrent(flight, stored, fetch))) return AGAIN;
     fetch.isFound = flight.miss?.wasStored === true;
     if (stored === null) return undefined;
@@ -235,7 +235,7 @@ export class Loads {
   /** Such bytes are replaced by the result of a load. */
   private async isUseless(bytes: Buffer, policy: Policy): Promise<boolean> {
     const { host } = this;
-    const stored = Stored.of(bytes)!;
+    const stored = Stored.of(bytes, false, host.options.codecs)!;
     if (stored.version !== policy.version || stored.overdueMs(host.link.clock.wallMs()) >= 0) return true;
     return stored.read() === undefined || !(await host.areTagsValid(stored, policy));
   }
@@ -289,7 +289,7 @@ export class Loads {
     try {
       const timed = ttlMs === policy.ttlMs ? policy : { ...policy, ttlMs: checkedTtl(ttlMs)! };
       return {
-        bytes: encodedWith(value, timed, this.host.link.clock),
+        bytes: encodedWith(value, timed, this.host),
         keptMs: keptMsOf(timed),
         tags: checkedTags(tags),
       };
@@ -310,10 +310,14 @@ export function keptMsOf({ staleIfErrorMs, staleMs, ttlMs }: Policy): number | u
 }
 
 /** @throws CacheError BAD_VALUE */
-export function encodedWith(value: unknown, policy: Policy, clock: CacheClock): Buffer {
+export function encodedWith(
+  value: unknown,
+  policy: Policy,
+  { link, options }: Pick<LoadHost, 'link' | 'options'>,
+): Buffer {
   const { ttlMs, version } = policy;
-  if (ttlMs === Infinity) return encode(value, '', false, version);
-  return encode(value, Math.floor(clock.wallMs()) + ttlMs, keptMsOf(policy) !== ttlMs, version);
+  if (ttlMs === Infinity) return encode(value, '', false, version, options.codecs);
+  return encode(value, Math.floor(link.clock.wallMs()) + ttlMs, keptMsOf(policy) !== ttlMs, version, options.codecs);
 }
 
 function isSlow(flight: Flight): Promise<boolean> {

@@ -45,7 +45,7 @@ const PROBES = 8;
  * const user = await users.fetch(7, () => ({ name: 'Ada' }));
  */
 export async function openCache<Value = unknown>(options: SharedCacheOptions): Promise<SharedCache<Value>> {
-  const cache = new OpenCache<Value>(checked(options));
+  const cache = new OpenCache<Value>(await checked(options));
   await cache.open();
   return cache;
 }
@@ -66,7 +66,7 @@ export class OpenCache<Value> extends Part<Value> implements SharedCache<Value> 
     const probe = (i: number) => link.send('EVAL', "redis.call('UNLINK', KEYS[1])", 1, `${head}${i}}:probe`);
     await Promise.all(Array.from({ length: PROBES }, (_, i) => probe(i))).catch((cause: CacheError) => {
       if (!/^(ERR|MOVED|NOAUTH|NOPERM|READONLY|DENIED) /.test(cause.message)) return this.report(cause);
-      link.close();
+      void link.close();
       if (cause.message.startsWith('NOAUTH')) throw cause;
       const needs = `a master or a proxy that has all keys, and the right to run scripts on ${head}*`;
       throw new CacheError('BAD_SETTING', `url must name ${needs}: ${cause.message}`, { cause });

@@ -1,8 +1,8 @@
 /** The options of `openCache`, and their checks. */
-import { randomUUID } from 'node:crypto';
 import type { SecureContextOptions } from 'node:tls';
 import { checkOptions, demand, HOUR_MS, MIB, MINUTE_MS, parseMemory } from '../base';
-import { urlOfEnvironment } from './remote';
+import { checkedCodecs, type CacheCodec } from './codecs';
+import { placeOf } from './place';
 import { isText } from './values';
 
 /** The options of a part. It takes those that it lacks from its cache. */
@@ -28,7 +28,7 @@ export interface SharedCacheOptions extends PartOptions {
   readonly maxmemory?: number | string | undefined;
   /** Whether a local cache compresses its values always or never. It follows each open that says so. By default it does when it is nearly full. */
   readonly compression?: boolean | undefined;
-  /** A cluster or a Redis in place of the local server. The default comes from SLOTCACHE_URL, or from the variables of `slotcache url --sentinel`. With `false`, those are ignored. */
+  /** A cluster or a Redis in place of the local server. The default comes from SLOTCACHE_URL, the variables of `slotcache url --sentinel`, or REDIS_URL. With `false`, those are ignored. */
   readonly url?: string | false | undefined;
   /** Options such as `ca`, with the contents of the files, for the TLS of that connection. Its certificate is always checked. */
   readonly tls?: (SecureContextOptions & { readonly servername?: string }) | undefined;
@@ -38,22 +38,25 @@ export interface SharedCacheOptions extends PartOptions {
   readonly frozen?: boolean | undefined;
   /** The name of your application, in up to 1,000 characters. A local cache needs it. At a `url`, it is part of each key. */
   readonly project?: string | undefined;
-  /** A local cache that only this process sees, and that ends with it. `url` and `lingerMs` have no effect then. It is the default under a test runner, unless there is a `url`. */
+  /** With `true`, a local cache that only this process sees, and that ends with it; `url` and `lingerMs` have no effect then. With `false`, a test does not get a cache of its own. */
   readonly private?: boolean | undefined;
   /** How long a local server that this process starts outlives its last user. The default is two minutes. */
   readonly lingerMs?: number | undefined;
   /** After so long without an answer, the server counts as lost. The default is 2 s. */
   readonly timeoutMs?: number | undefined;
+  /** How the instances of your classes are stored, such as those of decimal.js. The name of a codec is stored with each instance. */
+  readonly codecs?: Readonly<Record<string, CacheCodec>> | undefined;
   /** Gets the errors that reads hide. By default one of them each minute becomes a warning of the process. */
   readonly onError?: ((error: Error) => void) | undefined;
 }
 
-export type Checked = ReturnType<typeof checked>;
+export type Checked = Awaited<ReturnType<typeof checked>>;
 
 const NAMES =
-  'name maxmemory ttlMs staleMs staleIfErrorMs staleIf loadTimeoutMs version compression url tls nearMemory frozen private project lingerMs timeoutMs onError'.split(
+  'name maxmemory ttlMs staleMs staleIfErrorMs staleIf loadTimeoutMs version compression url tls nearMemory frozen private project lingerMs timeoutMs codecs onError'.split(
     ' ',
   );
+const PROJECT_LENGTH_MAX = 1000;
 const TYPES = {
   compression: 'boolean',
   frozen: 'boolean',
@@ -63,70 +66,58 @@ const TYPES = {
   onError: 'function',
 } as const;
 
-const PROJECT_LENGTH_MAX = 1000;
-/** Vitest, Jest, node:test and tap set these variables. Bun and AVA only set NODE_ENV. */
-const TEST_VARIABLES = ['VITEST', 'JEST_WORKER_ID', 'NODE_TEST_CONTEXT', 'TAP_CHILD_ID'];
-/** A test runner loads this module anew for each test file, which then has its own caches. */
-let privateId: string | undefined;
+/** A value with so many tags takes some milliseconds to check. */
+const TAGS_MAX = 10_000;
 
-/** Mocha and Jasmine set no variable, but have global functions. A file of node:test may also be run by itself. */
-export function isUnderTest(): boolean {
-  const { describe, it } = globalThis as Record<string, unknown>;
-  const { env, moduleLoadList = [] } = process as typeof process & { moduleLoadList?: string[] };
-  return (
-    env['NODE_ENV'] === 'test' ||
-    TEST_VARIABLES.some((name) => name in env) ||
-    (typeof describe === 'function' && typeof it === 'function') ||
-    moduleLoadList.includes('NativeModule test')
-  );
-}
-
-/** @throws CacheError BAD_SETTING */
-export function checked(options: SharedCacheOptions) {
+/** @throws CacheError BAD_SETTING (rejects) */
+export async function checked(options: SharedCacheOptions) {
   checkOptions('openCache()', options, NAMES);
   const { maxmemory, name, nearMemory = 16 * MIB, timeoutMs = 2000 } = options;
   checkName('openCache()', name);
   return {
     ...options,
-    ...placeOf(options, `openCache({ project: 'shop', name: '${name}' })`),
     policy: versionedPolicyOf(options, DEFAULT_POLICY),
     maxmemory: maxmemory === undefined ? undefined : bytesOf('maxmemory', maxmemory, MIB),
     nearBytes: bytesOf('nearMemory', nearMemory, 0),
     timeoutMs: checkedMs('timeoutMs', timeoutMs),
+    codecs: checkedCodecs(options.codecs),
     onError: options.onError ?? warningsOf(`The cache '${name}' misses for now`),
+    ...(await checkedPlaceOf(options, `openCache({ project: 'shop', name: '${name}' })`)),
   };
 }
 
 /**
- * Decides where the server is, for `openCache` and `openRedis`. A test must not reach the server that its environment names for the application.
+ * Checks the options that `openCache` and `openRedis` have in common, and decides where the server is.
  * @param example a call with a project, for the error
- * @throws CacheError BAD_SETTING
+ * @throws CacheError BAD_SETTING (rejects)
  */
-export function placeOf(options: Partial<SharedCacheOptions>, example: string) {
+export async function checkedPlaceOf(options: Partial<SharedCacheOptions>, example: string) {
   for (const [option, type] of Object.entries(TYPES))
     demand(
       [type, 'undefined'].includes(typeof options[option as keyof typeof TYPES]),
       `${option} must be of type ${type}`,
     );
-  const { project, url: given } = options;
+  const { project, url } = options;
   demand(
-    given === undefined || given === false || (typeof given === 'string' && given !== ''),
+    url === undefined || url === false || (typeof url === 'string' && url !== ''),
     'url must be a text that is not empty, or false for a local server',
   );
-  const isPrivate = options.private ?? (!given && isUnderTest());
-  const url = isPrivate || given === false ? undefined : (given ?? urlOfEnvironment());
+  if (project !== undefined) checkProject(project);
+  const lingerMs = checkedMs('lingerMs', options.lingerMs ?? 2 * MINUTE_MS);
+  const place = await placeOf({ ...options, lingerMs });
   demand(
-    project !== undefined || url !== undefined || options.private === true,
+    project !== undefined || place.url !== undefined || options.private === true,
     `a local server needs the name of your application, as in ${example}. All programs of this user that give the same project share it`,
   );
+  return place;
+}
+
+/** @throws CacheError BAD_SETTING */
+export function checkProject(project: string): void {
   demand(
-    project === undefined || (isText(project) && project !== '' && project.length <= PROJECT_LENGTH_MAX),
+    isText(project) && project !== '' && project.length <= PROJECT_LENGTH_MAX,
     `project must be a text of 1 to ${PROJECT_LENGTH_MAX} characters`,
   );
-  const lingerMs = checkedMs('lingerMs', options.lingerMs ?? 2 * MINUTE_MS);
-  return isPrivate
-    ? { url, private: true, project: `${(privateId ??= randomUUID())} ${project}`, lingerMs: 1 }
-    : { url, private: false, project, lingerMs };
 }
 
 /** The options of one `set`. */
@@ -195,6 +186,7 @@ export function checkedTtl(ttlMs: number | undefined): number | undefined {
 /** @throws CacheError BAD_SETTING */
 export function checkedTags(tags: readonly string[] = NO_TAGS): readonly string[] {
   demand(Array.isArray(tags as unknown) && tags.every(isText), "tags must be an array of strings, such as ['team:7']");
+  demand(tags.length <= TAGS_MAX, `one call takes at most ${TAGS_MAX} tags, not ${tags.length}`);
   return tags;
 }
 

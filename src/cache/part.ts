@@ -18,10 +18,11 @@ import { isOfTags, markOf } from './tags';
 /** A number is the same key as its text. */
 type Key = string | number;
 type Eventually<Value> = Value | Promise<Value>;
-type LoadMany<Given, Loaded> = (
-  keys: Given[],
-  signal?: AbortSignal,
-) => Eventually<readonly Loaded[] | ReadonlyMap<Given, Loaded>>;
+type LoadMany<Given, Loaded> = (keys: Given[], signal?: AbortSignal) => Eventually<ReadonlyMap<Given, Loaded>>;
+
+const BATCH_KEYS_MAX = 1_000_000;
+/** The keys of a batch are under way in portions, so that its memory does not grow with them. */
+const PORTION_KEYS = 1000;
 
 /** Values of one type. When a write has resolved, no process returns what it has replaced. Without the server, reads miss and writes reject. */
 export interface CachePart<Value> {
@@ -34,7 +35,7 @@ export interface CachePart<Value> {
     load: (signal?: AbortSignal) => Loaded | Promise<Loaded>,
     options?: number | FetchOptions<Exclude<Loaded, undefined>>,
   ): Promise<Loaded>;
-  /** Fetches each key, with one call of the loader for those that are missing. That returns an array in their order, or a Map, which may lack some. */
+  /** Fetches each key, with one call of the loader for those that are missing among each 1,000. That returns a Map from keys to values, which may lack some. */
   fetchMany<Given extends Key, Loaded extends Value | undefined>(
     keys: readonly Given[],
     load: LoadMany<Given, Loaded>,
@@ -85,7 +86,7 @@ export class Part<Value> implements CachePart<Value> {
 
   async getMany(keys: readonly Key[]): Promise<(Value | undefined)[]> {
     this.keysOf('getMany', keys);
-    return Promise.all(keys.map((key) => this.get(key)));
+    return inPortions(keys, (portion) => portion.map((key) => this.get(key)));
   }
 
   async has(key: Key): Promise<boolean> {
@@ -114,15 +115,17 @@ export class Part<Value> implements CachePart<Value> {
     const keys = this.keysOf('fetchMany', given);
     const policy = policyOfFetch(options, this.policy);
     demand(typeof load === 'function', 'fetchMany() takes keys, and a function that loads the values of some');
-    const batch = new Batch(given, load);
-    const askedMs = realClock.monotonicMs();
-    const values = keys.map((key, i) => {
-      const answer = entries.nearAnswerOf(key, policy);
-      if (answer !== null) return answer;
-      const onWait = batch.expect(i);
-      return entries.fetch({ key, load: (signal) => batch.load(i, signal), policy, askedMs, onWait }).finally(onWait);
+    const values = await inPortions(given, (portion, first) => {
+      const batch = new Batch(portion, load);
+      const askedMs = realClock.monotonicMs();
+      return keys.slice(first, first + portion.length).map((key, i) => {
+        const answer = entries.nearAnswerOf(key, policy);
+        if (answer !== null) return answer;
+        const onWait = batch.expect(i);
+        return entries.fetch({ key, load: (signal) => batch.load(i, signal), policy, askedMs, onWait }).finally(onWait);
+      });
     });
-    return (await Promise.all(values)) as Loaded[];
+    return values as Loaded[];
   }
 
   set(key: Key, value: Value, options?: number | SetOptions): Promise<void> {
@@ -139,11 +142,12 @@ export class Part<Value> implements CachePart<Value> {
     const policy = policyOfSet(options, this.policy);
     const mistake = 'setMany() takes pairs of a key and a value, or a Map';
     demand(typeof pairs?.[Symbol.iterator] === 'function', mistake);
-    const writes = Array.from(pairs, (pair) => {
+    const writes = Array.from(pairs, (pair, i) => {
+      checkBatch('setMany', i + 1);
       demand(Array.isArray(pair as unknown), mistake);
       const key = this.keyOf(pair[0]);
       entries.nameOf(key);
-      return { key, bytes: encodedWith(pair[1], policy, entries.link.clock) };
+      return { key, bytes: encodedWith(pair[1], policy, entries) };
     });
     await Promise.all(writes.map(({ bytes, key }) => entries.set(key, bytes, policy)));
   }
@@ -178,6 +182,7 @@ export class Part<Value> implements CachePart<Value> {
 
   private keysOf(method: string, keys: readonly Key[]): string[] {
     demand(Array.isArray(keys as unknown), `${method}() takes an array of keys`);
+    checkBatch(method, keys.length);
     const all = Array.from(keys, (key) => this.keyOf(key));
     for (const key of all) this.entries.nameOf(key);
     return all;
@@ -193,6 +198,22 @@ export class Part<Value> implements CachePart<Value> {
     if (isOfTags(key)) throw new CacheError('BAD_VALUE', "keys that begin with '}slotcache-tags' are reserved");
     return key;
   }
+}
+
+function checkBatch(method: string, count: number): void {
+  if (count > BATCH_KEYS_MAX) throw new CacheError('BAD_VALUE', `${method}() takes at most ${BATCH_KEYS_MAX} keys`);
+}
+
+/** The first portion begins at once. */
+async function inPortions<Item, Result>(
+  items: readonly Item[],
+  work: (portion: readonly Item[], first: number) => Promise<Result>[],
+): Promise<Result[]> {
+  const all = items.slice();
+  const results: Result[] = [];
+  for (let first = 0; first < all.length; first += PORTION_KEYS)
+    results.push(...(await Promise.all(work(all.slice(first, first + PORTION_KEYS), first))));
+  return results;
 }
 
 function areOfKeyv(entries: unknown): entries is { key: Key; value: unknown; ttl?: number }[] {
@@ -236,10 +257,11 @@ class Batch<Given> {
       this.next = null;
       const loaded = await this.loadMany(keys.slice(), ...(signal ? [signal] : []));
       if (types.isMap(loaded)) return valuesIn(loaded, keys);
-      if (Array.isArray(loaded) && loaded.length === keys.length) return loaded as unknown[];
+      // The rows of a database come in its own order, so an array could put each under the key of another.
+      const example = 'new Map(rows.map((row) => [row.id, row]))';
       throw new CacheError(
         'BAD_VALUE',
-        `the loader of fetchMany() must return a Map, or an array of ${keys.length} values`,
+        `the loader of fetchMany() must return a Map from keys to values, such as ${example}`,
       );
     });
     return { keys, values, begin };

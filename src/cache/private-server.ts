@@ -1,5 +1,5 @@
 /**
- * PrivateServer: the server of a private cache. It is one of the test kit, runs in this process, and follows the clock of the test.
+ * PrivateServer: the server of a cache with `private: true`. It is one of the test kit, runs in this process, and follows the clock of the test.
  * All opens of one project and name share it, and it ends with the last of them. Only this process knows its password.
  */
 import { randomUUID } from 'node:crypto';
@@ -67,13 +67,22 @@ export class PrivateServer {
   }
 }
 
+/** Its timers keep the process alive, because a loader that hangs may be all that the process waits for. */
+export function awaitedClockOf(clock: TestBedLink['clock']): TestBedLink['clock'] {
+  const after = (delayMs: number, task: () => void): (() => void) => {
+    const cancels = [clock.after(delayMs, task), realTimers.after(delayMs + 100, ignore, true)];
+    return () => cancels.forEach((cancel) => cancel());
+  };
+  return { wallMs: () => clock.wallMs(), after };
+}
+
 /** A standalone build may have only those files of the package that its application imports. */
 function loadKit(): { startServer: (options: object) => Promise<Kit> } {
   try {
     const path = packagePath('dist/testing/index.cjs');
     return createRequire(path)(path) as ReturnType<typeof loadKit>;
   } catch (cause) {
-    const needs = 'a private cache, which is the default under a test runner, needs the whole package slotcache';
+    const needs = 'a private cache needs the whole package slotcache';
     throw new CacheError('FILE_FAILED', `${needs}: deploy that, or give private: false`, { cause });
   }
 }
@@ -95,12 +104,7 @@ async function start() {
   });
   await once(listener.listen(0, HOST).unref(), 'listening');
   const { port } = listener.address() as AddressInfo;
-  // A loader that hangs may be all that the process waits for.
-  const after = (delayMs: number, task: () => void): (() => void) => {
-    const cancels = [kit.clock.after(delayMs, task), realTimers.after(delayMs + 100, ignore, true)];
-    return () => cancels.forEach((cancel) => cancel());
-  };
-  testBeds().set(port, { clock: { wallMs: () => kit.clock.wallMs(), after }, resetListeners: new Set() });
+  testBeds().set(port, { clock: awaitedClockOf(kit.clock), resetListeners: new Set() });
   const stop = (): Promise<void> => {
     testBeds().delete(port);
     listener.close();

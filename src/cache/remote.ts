@@ -1,12 +1,12 @@
 /**
  * Remote: a server that somebody else runs, at a URL or behind Sentinels, and how to connect to it.
  *
- * The Sentinels are asked before each connection, one at a time. Each attempt begins with another one, so a Sentinel that is cut off
+ * The Sentinels are asked before each connection. Each attempt begins with another one, so a Sentinel that is cut off
  * and names a former master cannot keep a client for itself.
  */
 import { connect, type Socket } from 'node:net';
 import { connect as connectTls } from 'node:tls';
-import { CacheError, demand, ignore, pause, realClock, realTimers, within } from '../base';
+import { CacheError, ignore, pause, realClock, realTimers } from '../base';
 import { addressText, NO_CONNECTION, peerCheckOf, systemNetwork } from '../net';
 import type { Client, Network, TcpAddress } from '../net';
 import { connectTo, parseUrl, type ConnectOptions, type ServerUrl } from '../parts/external/connect';
@@ -15,28 +15,10 @@ const READ_BYTES = 65_536;
 /** For so long, a connection waits for the Sentinels to name a master that answers. */
 const FAILOVER_MS_MAX = 10_000;
 const ASK_AGAIN_MS = 100;
-
-/** Takes SLOTCACHE_URL, or else the variables that `slotcache url --sentinel` prints. @throws CacheError BAD_SETTING */
-export function urlOfEnvironment(): string | undefined {
-  const {
-    CACHE_MASTER_NAME,
-    CACHE_PASSWORD = '',
-    CACHE_SENTINELS,
-    CACHE_TLS,
-    CACHE_USER = '',
-    SLOTCACHE_URL,
-  } = process.env;
-  if (SLOTCACHE_URL) return SLOTCACHE_URL;
-  if (!CACHE_SENTINELS && !CACHE_MASTER_NAME) return undefined;
-  demand(
-    /^[\w.:[\]-]+:\d+( *, *[\w.:[\]-]+:\d+)*$/.test(CACHE_SENTINELS?.trim() ?? '') && !!CACHE_MASTER_NAME,
-    "set both CACHE_SENTINELS, such as a:6385,b:6385,c:6385, and CACHE_MASTER_NAME, as 'slotcache url --sentinel' prints them",
-  );
-  demand(!CACHE_TLS || ['yes', 'no'].includes(CACHE_TLS), 'CACHE_TLS must be yes or no');
-  const scheme = CACHE_TLS === 'yes' ? 'rediss' : 'redis';
-  // The database at the end keeps a name of digits from being taken for one.
-  return `${scheme}+sentinel://${encodeURIComponent(CACHE_USER)}:${encodeURIComponent(CACHE_PASSWORD)}@${CACHE_SENTINELS}/${encodeURIComponent(CACHE_MASTER_NAME!)}/0`;
-}
+/** If a Sentinel has not answered after this time, the next one is asked too. */
+const ASK_NEXT_MS = 200;
+const TICK_MS = 100;
+export const NO_LIMIT_MS = 2 ** 30;
 
 export class Remote {
   /** With Sentinels, its address is that of the last master that they have named. */
@@ -45,6 +27,7 @@ export class Remote {
   readonly masterName: string | null;
   readonly sentinels: readonly TcpAddress[];
   private questions = 0;
+  private asking: Promise<TcpAddress | null> | null = null;
 
   /** @throws CacheError BAD_SETTING */
   constructor(
@@ -73,19 +56,44 @@ export class Remote {
     }
   }
 
-  /** Resolves with the server if it takes the login and answers. */
-  async ping(server: ServerUrl): Promise<ServerUrl> {
-    const [reply] = await this.visit(server, (client) => client.pipeline([['PING']]));
-    if (reply instanceof CacheError && reply.message.startsWith('NOAUTH')) throw reply;
-    return server;
+  /** Resolves with null if no Sentinel names one. Connections that are opened together share the question. */
+  findMaster(): Promise<TcpAddress | null> {
+    return (this.asking ??= this.askAll().finally(() => realTimers.after(ASK_AGAIN_MS, () => (this.asking = null))));
   }
 
-  private async findMaster(): Promise<TcpAddress | null> {
+  /** Does some work over a connection of its own, within a time. */
+  async visit<Result>(
+    server: ServerUrl,
+    work: (client: Client) => Promise<Result>,
+    timeoutMs = this.options.timeoutMs,
+  ): Promise<Result> {
+    let socket: Socket | undefined;
+    const done = this.logIn(
+      server,
+      quietNetwork((opened) => (socket = opened)),
+    ).then(work);
+    return withinAwake(timeoutMs, addressText(server.address), done).finally(() => socket?.destroy());
+  }
+
+  /** It has no time limit. */
+  logIn(server: ServerUrl, network: Network, more: ConnectOptions = {}): Promise<Client> {
+    const { tls } = this.options;
+    return connectTo(server, { ...more, timeoutMs: NO_LIMIT_MS, ...(tls && { tls }) }, network);
+  }
+
+  private async askAll(): Promise<TcpAddress | null> {
     const { sentinels } = this;
     const errors: CacheError[] = [];
+    const { promise: named, resolve } = Promise.withResolvers<TcpAddress>();
+    const answers: Promise<unknown>[] = [];
     for (let left = sentinels.length; left > 0; left--) {
-      const sentinel = sentinels[this.questions++ % sentinels.length];
-      const master = await this.ask(sentinel).catch((error: CacheError) => void errors.push(error));
+      const answer = this.ask(sentinels[this.questions++ % sentinels.length]).then(
+        (master) => void (master && resolve(master)),
+        (error: CacheError) => void errors.push(error),
+      );
+      answers.push(answer);
+      const waits = left > 1 ? [answer, pause(realTimers, ASK_NEXT_MS)] : [Promise.all(answers).then(ignore)];
+      const master = await Promise.race([named, ...waits]);
       if (master) return master;
     }
     if (errors.length < sentinels.length) return null;
@@ -103,15 +111,20 @@ export class Remote {
     if (answer instanceof CacheError) throw replies.find((reply) => reply instanceof CacheError)!;
     return Array.isArray(answer) ? { host: String(answer[0]), port: Number(answer[1]) } : null;
   }
+}
 
-  /** Does some work over a connection of its own, within `timeoutMs`. */
-  private async visit<Result>(server: ServerUrl, work: (client: Client) => Promise<Result>): Promise<Result> {
-    const { timeoutMs, tls } = this.options;
-    let socket: Socket | undefined;
-    const network = quietNetwork((opened) => (socket = opened));
-    const done = connectTo(server, { timeoutMs, ...(tls && { tls }) }, network).then(work);
-    return within(realTimers, timeoutMs, addressText(server.address), done).finally(() => socket?.destroy());
-  }
+/** As `within`, but a time in which the application has held the event loop counts as only one tick. */
+export function withinAwake<Value>(limitMs: number, what: string, work: Promise<Value>): Promise<Value> {
+  return new Promise((resolve, reject) => {
+    let leftMs = limitMs;
+    const cancel = realTimers.every(TICK_MS, () => {
+      leftMs -= TICK_MS;
+      if (leftMs > 0) return;
+      cancel();
+      reject(new CacheError('TIMEOUT', `${what} did not answer in time`));
+    });
+    work.then(resolve, reject).finally(cancel);
+  });
 }
 
 /** A certificate or a login that is refused is a mistake, not an outage. */
@@ -121,7 +134,7 @@ export function isOutage({ cause, code }: CacheError): boolean {
 }
 
 export function keepingAlive<Result>(work: Promise<Result>): Promise<Result> {
-  return work.finally(realTimers.after(2 ** 30, ignore, true));
+  return work.finally(realTimers.after(NO_LIMIT_MS, ignore, true));
 }
 
 /** Its sockets do not keep the process alive. The transports of the daemons can neither do that nor give up an attempt to connect. */

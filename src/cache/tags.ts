@@ -158,6 +158,12 @@ export class Tags {
 
   /** Makes the marks stay for this time, or for ever. Returns the present stamp, followed by the marks. */
   async keep(tags: readonly string[], keptMs: number | undefined): Promise<Stamp[]> {
+    if (tags.length > BATCH_TAGS_MAX) {
+      const parts = Array.from({ length: Math.ceil(tags.length / BATCH_TAGS_MAX) }, (_, i) =>
+        this.keep(tags.slice(i * BATCH_TAGS_MAX, (i + 1) * BATCH_TAGS_MAX), keptMs),
+      );
+      return (await Promise.all(parts)).flatMap((stamps, i) => (i === 0 ? stamps : stamps.slice(1)));
+    }
     const names = [COUNTER, CELLS, ...tags.map(markOf)].map((key) => this.host.nameOf(key));
     const counter = `s:${newEpoch()}${String(Math.floor(realClock.wallMs())).padStart(COUNT_LENGTH, '0')}`;
     const ms = keptMs === undefined ? 0 : Math.max(Math.ceil(keptMs), MARK_MS_MIN);

@@ -11,14 +11,17 @@
  *
  * The letter `n` stands for a value with a version. Its data are that version, a line feed, and a letter and data as above.
  * Version 0.5.0 takes it for a miss.
+ *
+ * The letter `c` is as `v`, for a value with instances of classes (codecs.ts). Version 0.6.0 takes it for a miss.
  */
 import { types } from 'node:util';
 import { DefaultDeserializer, deserialize, serialize } from 'node:v8';
 import { CacheError } from '../base';
+import { NODE_CODECS, withInstances, withStandIns, type Codecs, type StandIn } from './codecs';
 import { copyOf, copyOfView, freeze, heapBytesOf, isPlain, isTree, type Json } from './objects';
 import { STAMP_LENGTH, type Tagging } from './tags';
 
-const HEAD = /^([sjvtn])(\d*):/;
+const HEAD = /^([sjvctn])(\d*):/;
 export const HEAD_BYTES_MAX = 20;
 /** Only deeper values are searched for cycles, which costs time. */
 const USUAL_DEPTH_MAX = 32;
@@ -29,15 +32,24 @@ export function isText(value: unknown): value is string {
 }
 
 /** @throws CacheError BAD_VALUE */
-export function encode(value: unknown, atMs: number | '', staysLonger = false, version = ''): Buffer {
+export function encode(
+  value: unknown,
+  atMs: number | '',
+  staysLonger = false,
+  version = '',
+  codecs = NODE_CODECS,
+): Buffer {
   const expiresAtMs = staysLonger && atMs !== '' ? `0${atMs}` : atMs;
   if (value === undefined)
     throw new CacheError('BAD_VALUE', 'undefined cannot be stored: store null, or delete the key');
   const head = (letter: string): string =>
     version === '' ? `${letter}${expiresAtMs}:` : `n${expiresAtMs}:${version}\n${letter}`;
   if (isText(value)) return Buffer.from(head('s') + value);
-  if (new Inspection().isJson(value)) return Buffer.from(head('j') + JSON.stringify(value));
-  return Buffer.concat([Buffer.from(head('v')), serialize(value)]);
+  const inspection = new Inspection(codecs);
+  if (inspection.isJson(value)) return Buffer.from(head('j') + JSON.stringify(value));
+  const { instances } = inspection;
+  if (instances === null) return Buffer.concat([Buffer.from(head('v')), serialize(value)]);
+  return Buffer.concat([Buffer.from(head('c')), serialize(withStandIns(value, instances))]);
 }
 
 /** Adds tags to the result of `encode`. */
@@ -65,6 +77,10 @@ function headOf(bytes: Buffer): readonly string[] {
 class Inspection {
   private readonly path: string[] = [];
   private seen: Set<object> | null = null;
+  /** The instances that a codec has encoded. */
+  instances: Map<object, StandIn> | null = null;
+
+  constructor(private readonly codecs: Codecs) {}
 
   /** Whether JSON keeps this value as it is. It looks at every part, and throws for one that no format keeps. */
   isJson(value: unknown): boolean {
@@ -75,6 +91,7 @@ class Inspection {
     if (this.seen?.has(value)) return false;
     this.seen?.add(value);
     if (isPlain(value)) return this.areJson(value as Json);
+    if (this.encodeInstance(value)) return false;
     if (types.isMap(value) || types.isSet(value)) this.isJson([...value]);
     else if (
       !types.isDate(value) &&
@@ -82,7 +99,21 @@ class Inspection {
       !types.isArrayBuffer(value) &&
       !ArrayBuffer.isView(value)
     )
-      this.refuse(`an instance of ${value.constructor?.name}`);
+      this.refuse(`an instance of ${value.constructor?.name}`, ', or give the cache a codec for that class');
+    return false;
+  }
+
+  /** Returns false if no codec takes it. */
+  private encodeInstance(value: object): boolean {
+    if (this.instances?.has(value) === true) return true;
+    for (const [name, codec] of this.codecs) {
+      if (!(value instanceof codec.type)) continue;
+      const data = codec.encode(value as never);
+      if (data instanceof codec.type) this.refuse(`an instance that the codec ${name} has not encoded`);
+      (this.instances ??= new Map()).set(value, [name, data]);
+      this.isJson(data);
+      return true;
+    }
     return false;
   }
 
@@ -100,9 +131,12 @@ class Inspection {
     return isJson;
   }
 
-  private refuse(what: string): never {
+  private refuse(what: string, remedy = ''): never {
     const place = ['value', ...this.path].join('.');
-    throw new CacheError('BAD_VALUE', `${place} is ${what}, which would not come back as it is. Store its plain data`);
+    throw new CacheError(
+      'BAD_VALUE',
+      `${place} is ${what}, which would not come back as it is. Store its plain data${remedy}`,
+    );
   }
 }
 
@@ -123,11 +157,12 @@ export class Stored {
     private readonly staysLonger: boolean,
     readonly tagging: Tagging | null,
     readonly version: string,
+    private readonly codecs: Codecs,
   ) {
     this.bytes = heapBytesOf(data) + heapBytesOf(tagging);
   }
 
-  static of(reply: unknown, isFrozen = false): Stored | null {
+  static of(reply: unknown, isFrozen = false, codecs = NODE_CODECS): Stored | null {
     if (!Buffer.isBuffer(reply)) return null;
     const [head, letter, expiry] = headOf(reply);
     let format = letter;
@@ -144,15 +179,23 @@ export class Stored {
     if (letter === 't' && tagging === null) format = '';
     const version = format === 'n' ? line() : '';
     // A small Buffer would keep its whole slab alive.
-    const text = reply.toString(format === 'v' ? 'latin1' : 'utf8', start);
-    const stored = new Stored(format, text, Number(expiry || Infinity), expiry.startsWith('0'), tagging, version);
+    const text = reply.toString(format === 'v' || format === 'c' ? 'latin1' : 'utf8', start);
+    const stored = new Stored(
+      format,
+      text,
+      Number(expiry || Infinity),
+      expiry.startsWith('0'),
+      tagging,
+      version,
+      codecs,
+    );
     if (isFrozen) stored.keepDecoded(true, Infinity);
     return stored;
   }
 
   /** Whether this is the beginning of a value without tags and without a version. */
   static isPlain(bytes: Buffer): boolean {
-    return /^[sjv]$/.test(headOf(bytes)[1]);
+    return /^[sjvc]$/.test(headOf(bytes)[1]);
   }
 
   /** Whether these bytes are a value that has expired, and stays only to be served while it is reloaded. */
@@ -166,7 +209,7 @@ export class Stored {
     return this.staysLonger ? nowMs - this.expiresAtMs : -1;
   }
 
-  /** Returns undefined if the data come from another program or a newer V8. */
+  /** Returns undefined if the data come from another program or a newer V8, or need a codec that this process lacks. */
   read(): unknown {
     return this.form === 'shared' ? this.data : this.form === 'template' ? copyOf(this.data) : this.decode();
   }
@@ -183,7 +226,7 @@ export class Stored {
    * know stays text, and so does one that would take more than `bytesMax`.
    */
   keepDecoded(isFrozen: boolean, bytesMax: number): void {
-    const value = this.form === 'text' && this.format !== 's' ? this.decode() : undefined;
+    const value = this.form === 'text' && (this.format === 'j' || this.format === 'v') ? this.decode() : undefined;
     if (value === undefined || (this.format === 'v' && !isTree(value, new Set()))) return;
     const bytes = heapBytesOf(value) + heapBytesOf(this.tagging);
     if (bytes > bytesMax) return;
@@ -198,6 +241,7 @@ export class Stored {
     try {
       if (this.format === 'j') return JSON.parse(text);
       if (this.format === 'v') return deserialized(Buffer.from(text, 'latin1'));
+      if (this.format === 'c') return withInstances(deserialized(Buffer.from(text, 'latin1')) as never, this.codecs);
       return this.format === 's' ? text : undefined;
     } catch {
       return undefined;

@@ -86,4 +86,4 @@ export { CommandSpec, CommandTable, findKeys, resolve } from './table';
 export { transactions } from './families/transactions';
 export { timeoutMsOf, timeoutMsOfSeconds } from './timeouts';
 export { needsAllSlots } from './all-slots';
-export { nameAndKeyIn, shownCommand } from './logged-words';
+export { nameAndKeyIn, shownCommand } from './words';

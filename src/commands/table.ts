@@ -76,7 +76,7 @@ export class CommandSpec {
   /** Position of the last key; negative counts from the end: -1 is the last argument. */
   readonly lastKey: number;
   readonly keyStep: number;
-  /** Not all keys are at fixed positions; `findKeys` must search for them. */
+  /** Not all keys are at fixed positions; `keysOfCommand` finds them. */
   readonly movableKeys: boolean;
   readonly isWrite: boolean;
   /**

@@ -31,6 +31,8 @@ export interface ListenOptions {
   keepAliveSeconds?: number;
   /** @internal A worker of node:cluster does not share this port with the other workers. */
   isExclusive?: boolean;
+  /** @internal The listener does not keep the process alive. Only node:net can do that. */
+  isQuiet?: boolean;
 }
 
 export abstract class SocketConnection implements Connection {
@@ -114,12 +116,13 @@ export abstract class SocketConnection implements Connection {
 export function startListening(
   server: net.Server,
   address: Address,
-  { backlog = BACKLOG, isExclusive = false }: ListenOptions,
+  { backlog = BACKLOG, isExclusive = false, isQuiet = false }: ListenOptions,
 ): Promise<Address> {
   return new Promise((resolve, reject) => {
     const fail = (cause: Error): void =>
       reject(new CacheError('LISTEN_FAILED', `cannot listen on ${addressText(address)}: ${cause.message}`, { cause }));
     server.once('error', fail);
+    if (isQuiet) server.unref();
     // "::" must not occupy the IPv4 port too, because `bind` has a separate address for IPv4.
     server.listen({ ...toNodeAddress(address), ipv6Only: true, backlog, exclusive: isExclusive }, () => {
       server.off('error', fail);
@@ -161,9 +164,10 @@ export function awaitOpening(
   socket.once(event, () => {
     socket.off('error', failed);
     socket.off('close', gone);
-    tune(socket, { keepAliveSeconds: OUTGOING_KEEP_ALIVE_SECONDS });
+    tune(socket, { keepAliveSeconds: handler.dialing === undefined ? OUTGOING_KEEP_ALIVE_SECONDS : 0 });
     opened();
   });
+  handler.dialing?.(socket);
 }
 
 /** OpenSSL's messages have an address, a source file and a line break around their reason. */

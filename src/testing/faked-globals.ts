@@ -1,23 +1,11 @@
 /**
  * The globals that a test runner may have replaced by fakes.
  */
-import { realClock, realTimers } from '../base';
+import { realTimers } from '../base';
 
 type Schedule = (task: () => void) => void;
 
 const CHECK_EVERY_MS = 20;
-
-/** The time that the test itself sees. */
-export function fakedWallMs(): number {
-  // After a test file, Jest 30 deletes the members of a global that was ever faked, or puts getters with a warning there.
-  const date = globalThis.Date as Partial<DateConstructor> | undefined;
-  const isGone = date === undefined || Object.getOwnPropertyDescriptor(date, 'now')?.get !== undefined;
-  if (isGone || date.now === undefined) return realClock.wallMs();
-  // A call of a spy would count, and would use up a value that the test has meant for its own code.
-  const spy = date.now as { getMockImplementation?(): (() => number) | undefined };
-  const nowMs = spy.getMockImplementation === undefined ? date.now() : spy.getMockImplementation()?.call(date);
-  return nowMs ?? (date as { clock?: { now: number } }).clock?.now ?? realClock.wallMs();
-}
 
 /**
  * Keeps the process running, as a port would, until the returned function is called. It also runs the jobs of a faked

@@ -6,10 +6,12 @@ import {
   checkOptions,
   demand,
   disposable,
+  fakedWallMs,
   realClock,
   realTimers,
   sleep,
   testBeds,
+  TestClock,
   type Log,
 } from '../base';
 import { LocalClient, type DataNode } from '../nodes/server';
@@ -20,7 +22,6 @@ import { Faults, type Fault } from './faults';
 import { HOST } from './runtime/endpoint';
 import { TestNetwork } from './runtime/test-network';
 import type { TestProcess } from './runtime/test-process';
-import { TestClock } from './test-clock';
 
 export interface CommonOptions {
   /** The keys at the start. */
@@ -56,7 +57,7 @@ export abstract class TestBed {
   constructor({ followFakeTimers = false, log }: CommonOptions) {
     demand(typeof followFakeTimers === 'boolean', "'followFakeTimers' is true or false");
     demand(log === undefined || typeof log === 'function', "'log' is a function, such as console.log");
-    this.clock = new TestClock(followFakeTimers);
+    this.clock = new TestClock(followFakeTimers ? fakedWallMs : null);
   }
 
   /** The running masters. */

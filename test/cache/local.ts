@@ -6,7 +6,7 @@ export function serversIn(folder: string): number[] {
     .map(Number)
     .filter((pid) => {
       try {
-        return readFileSync(`/proc/${pid}/cmdline`, 'latin1').includes(`--unixsocket\0${folder}/`);
+        return readFileSync(`/proc/${pid}/cmdline`, 'latin1').includes(`--dir\0${folder}/`);
       } catch {
         return false;
       }

@@ -329,7 +329,7 @@ for (const [title, start] of Object.entries(SERVERS))
       const crossed = [a.fetchMany([5, 6, 7], overlapping), b.fetchMany([8, 7, 6], overlapping)];
       expect((await Promise.all(crossed)).flat()).toEqual([-5, -6, -7, -8, -7, -6]);
       expect(calls.flat().sort((x, y) => x - y)).toEqual([5, 6, 7, 8]);
-      await expect(a.fetchMany([9, 10], () => [1])).rejects.toThrow('array of 2 values');
+      await expect(a.fetchMany([9, 10], () => [10, 9] as never)).rejects.toThrow('must return a Map');
       await expect(
         a.setMany([
           [9, 1],

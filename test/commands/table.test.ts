@@ -175,7 +175,7 @@ describe('declarations', () => {
     ];
     expect(
       others('categories', ...spread, ...proxy, 'SORT', 'SORT_RO', ...payloads, 'WAIT', 'WAITAOF', 'ROLE'),
-    ).toEqual(['SLOTCACHE CACHE']);
+    ).toEqual(['SLOTCACHE CACHE', 'SLOTCACHE WHOLE']);
   });
 
   it('say in one sentence what a command does, and since when', () => {

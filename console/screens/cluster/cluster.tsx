@@ -10,7 +10,7 @@ import { switchMaster } from '../../actions/control';
 import { undoKeys } from '../../actions/keys';
 import { changeShape, setAnySetting } from '../../actions/single';
 import { useTasks } from '../../core/fleet';
-import { IS_SINGLE } from '../../core/mode';
+import { IS_LOCAL, IS_SINGLE } from '../../core/mode';
 import { path } from '../../core/paths';
 import { stored } from '../../core/preferences';
 import { OFTEN_MS, refreshResources, SELDOM_MS, useResource } from '../../core/resources';
@@ -59,7 +59,9 @@ const ALL_TABS: readonly (readonly [part: string, title: string, FunctionCompone
 const ADMIN_PARTS = ['scale', 'address', 'timeline', 'users', 'tls', 'import'];
 /** The platform has one section for the backups of all its clusters. */
 const SINGLE_PARTS = ['backups'];
-export const TABS = ALL_TABS.filter(([part]) => !(IS_SINGLE ? ADMIN_PARTS : SINGLE_PARTS).includes(part));
+export const TABS = ALL_TABS.filter(([part]) =>
+  IS_LOCAL ? part === 'keys' : !(IS_SINGLE ? ADMIN_PARTS : SINGLE_PARTS).includes(part),
+);
 /** Roles change without an event of the admin. */
 const NODES_MS = 3000;
 /** The ids of the changes whose notices the user has closed. */
@@ -75,7 +77,7 @@ export function Cluster({ id: name }: { id: string }) {
   const task = useTasks().data?.find(({ id }) => id === cluster.data?.task);
   const [, , part = '', item = ''] = screenParts.value;
   const [current, tabTitle, Tab] = TABS.find(([each]) => each === part) ?? TABS[0];
-  const spec = cluster.data?.spec;
+  const spec = IS_LOCAL ? undefined : cluster.data?.spec;
   const note = spec && (
     <>
       {IS_SINGLE ? <State of={cluster.data!.verdict ?? 'no verdict'} /> : <ScoreStatus of={health} />}

@@ -17,6 +17,7 @@ import { Meter } from '../../parts/meters';
 import { Pager, SearchBox } from '../../parts/paging';
 import { Loading, Refused } from '../../parts/states';
 import { keptScans, useScan, type Entry, type Place, type Scan } from './key-scans';
+import { IS_LOCAL } from '../../core/mode';
 import { UndoButton } from './undo';
 
 const PAGE_ROWS = 20;
@@ -49,7 +50,7 @@ export function KeyTree({ cluster, databaseCount = 16 }: { cluster: string; data
       <button type="button" class="button" onClick={scanAgain}>
         Scan again
       </button>
-      <UndoButton cluster={cluster} />
+      {!IS_LOCAL && <UndoButton cluster={cluster} />}
     </>
   );
   return (

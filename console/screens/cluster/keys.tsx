@@ -4,7 +4,7 @@
 import type { SlowCommand } from '../../../src/platform/admin';
 import { api } from '../../../src/platform/api';
 import { runAnalysis } from '../../actions/insight';
-import { IS_SINGLE } from '../../core/mode';
+import { IS_LOCAL, IS_SINGLE } from '../../core/mode';
 import { path } from '../../core/paths';
 import { useResource } from '../../core/resources';
 import { shortNode } from '../../core/words';
@@ -26,8 +26,8 @@ export function Keys({ cluster, item, name }: TabProps) {
     <>
       <KeySearch cluster={name} databaseCount={cluster.spec['database-count']} />
       <KeyTree cluster={name} databaseCount={cluster.spec['database-count']} />
-      <HotKeys name={name} />
-      <SlowCommands name={name} />
+      {!IS_LOCAL && <HotKeys name={name} />}
+      {!IS_LOCAL && <SlowCommands name={name} />}
       {!IS_SINGLE && (
         <Block
           title="Analyses"

@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto';
 import { createRequire } from 'node:module';
 import { checkOptions, demand, packagePath, realClock } from '../../base';
-import { checked } from '../options';
+import { checkProject } from '../options';
 
 /** The options of Next.js that `withSharedCache` reads or adds to. */
 interface CacheOptionsOfNext {
@@ -40,7 +40,7 @@ export function withSharedCache<Config extends object>(
   );
   checkOptions('withSharedCache()', options, ['project']);
   const { project } = options;
-  if (project !== undefined) checked({ name: 'next', project, url: false });
+  if (project !== undefined) checkProject(project);
   const version = versionOfNext() ?? VERSION_MIN;
   demand(
     version.localeCompare(VERSION_MIN, 'en', { numeric: true }) >= 0,

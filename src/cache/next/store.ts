@@ -17,7 +17,7 @@ import { resolve } from 'node:path';
 import { demand, realTimers, within } from '../../base';
 import { OpenCache } from '../open-cache';
 import { checked, warningsOf, type SharedCacheOptions } from '../options';
-import { urlOfEnvironment } from '../remote';
+import { serverOfEnvironment } from '../place';
 import { isAtOrBefore, type Stamp, type Tagging } from '../tags';
 import { Build, ownCache, plainTag, replacementTagOf, tagsIn } from './build';
 import type { Context, Page, ServerOptions, Value } from './handler';
@@ -199,7 +199,7 @@ export class Store {
   private async connect(): Promise<void> {
     const { unsent } = this;
     try {
-      const cache = new OpenCache(checked({ name: 'next', private: false, ...placeOf(this.build) }));
+      const cache = new OpenCache(await checked({ name: 'next', private: false, ...placeOf(this.build) }));
       await cache.open();
       this.cache = cache;
     } catch (error) {
@@ -251,9 +251,9 @@ export class Store {
 function placeOf(build: Build | null): Omit<SharedCacheOptions, 'name'> {
   if (build === null) return { project: `the build ${process.ppid} in ${process.cwd()}`, lingerMs: 1, url: false };
   demand(build.label !== null, 'the application was built without withSharedCache(); build it again');
-  const url = urlOfEnvironment();
+  const url = serverOfEnvironment()?.url;
   const given = process.env['SLOTCACHE_PROJECT'] || build.label.project;
-  return { url, project: given ?? (url === undefined ? build.folder : build.packageName) };
+  return { url: url ?? false, project: given ?? (url === undefined ? build.folder : build.packageName) };
 }
 
 function graceOf(tag: string): string {

@@ -350,4 +350,15 @@ export const SLOTCACHE_COMMANDS = {
     notInRedis: true,
     cost: 'O(1)',
   },
+  'SLOTCACHE WHOLE': {
+    usage: 'key',
+    flags: 'noscript no_multi loading stale fast',
+    keys: 'rw update',
+    categories: 'write',
+    reply: 'any',
+    does: 'Asks a cluster to keep the selected database in one group, as openRedis does with the key of its project. It replies OK, changing until that is decided, spread if the keys are in several groups, or another obstacle.',
+    since: '7.2.0',
+    notInRedis: true,
+    cost: 'O(1)',
+  },
 } as const satisfies Readonly<Record<string, Declaration>>;

@@ -18,6 +18,7 @@ import type { ClusterView } from '../../slots';
 import {
   connectAsSet,
   CrossSlotUses,
+  WholeRequests,
   Lease,
   readProxyAnswer,
   StoredView,
@@ -59,6 +60,7 @@ export class ControlPlaneClient implements ViewFollower {
   readonly runId: string;
   readonly lease = new Lease();
   readonly uses = new CrossSlotUses((words) => this.link.ask(words, () => undefined));
+  readonly wholeRequests = new WholeRequests((words, answered) => this.link.ask(words, answered));
   /** Whether commands may be sent to the servers that rely on the lease. */
   mayServe = false;
 

@@ -46,12 +46,14 @@ class SyncConnection {
 
   constructor(
     private readonly world: World,
-    { host, port, tls }: NodeLogin,
+    { host, path, port, tls }: NodeLogin,
     signal: AbortSignal,
   ) {
-    this.name = addressText({ host, port });
+    this.name = path ?? addressText({ host, port });
     const options = { host, port, signal };
-    this.socket = tls ? connectTls({ ...options, ...peerCheckOf(tls, options) }) : connect(options);
+    this.socket = tls
+      ? connectTls({ ...options, ...peerCheckOf(tls, options) })
+      : connect({ ...options, ...(path !== undefined && { path }) });
     this.socket.write(INSIDER_MARK);
     this.chunks = this.socket[Symbol.asyncIterator]();
   }

@@ -4,14 +4,14 @@
  *
  * Each function returns fields that are adjacent in Redis, so that a node can insert its own fields between them.
  */
-import { DAY_MS, VERSION, type Clock, type ProcessGauge } from '../../base';
+import { DAY_MS, VERSION, type Clock, type World, type ProcessGauge } from '../../base';
 import type { ErrorCounts } from './error-counts';
 import { fixed, type Fields } from './info';
 import type { TrafficStatistics } from './traffic';
 
 /** Facts about a node that INFO shows. */
 export interface NodeFacts {
-  readonly world: { readonly clock: Clock };
+  readonly world: Pick<World, 'clock' | 'isOfTestKit'>;
   readonly settings: { readonly values: { readonly port: number; readonly 'redis-version': string } };
   readonly processGauge: ProcessGauge;
   readonly runId: string;
@@ -45,7 +45,7 @@ export function serverFields({
     atomicvar_api: 'none',
     gcc_version: '0.0.0',
     process_id: processGauge.id,
-    process_supervised: 'no',
+    process_supervised: world.isOfTestKit === true ? 'test-kit' : 'no',
     run_id: runId,
     tcp_port: settings.values.port,
     server_time_usec: Math.floor(clock.wallMs() * 1000),

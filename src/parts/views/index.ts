@@ -83,6 +83,7 @@ export { historyLossOfGroups, historyLossOfSetting } from './history-loss';
 export { bytesOf, fittingBytesOf, processBytesOf, readRoom, ROOM_SETTINGS, roomText, type RoomValues } from './room';
 export { StoredView } from './stored-view';
 export { ViewLink, type ViewFollower } from './view-link';
+export { WholeRequests } from './whole-requests';
 export { CrossSlotUses, EXAMPLE_CHARS_MAX } from './cross-slot-uses';
 export { JOIN_INTERVAL_MS, readJoinAnswer, type JoinAnswer } from './join-answer';
 export { cutsData, memberProblem, type MemberRow } from './member-health';

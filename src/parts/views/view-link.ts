@@ -235,9 +235,10 @@ export class ViewLink {
     if (isPressing) this.renew();
   }
 
-  /** Sends a request, unless no config server of this cluster is connected. */
-  ask(words: Words, answered: ReplyHandler): void {
+  /** Sends a request, unless no config server of this cluster is connected. Returns whether it has. */
+  ask(words: Words, answered: ReplyHandler): boolean {
     if (this.foreignCluster === '') this.askAnyCluster(words, answered);
+    return this.foreignCluster === '' && this.isConnected;
   }
 
   askAnyCluster(words: Words, answered: ReplyHandler): void {

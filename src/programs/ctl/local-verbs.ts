@@ -21,6 +21,25 @@ export const LOCAL_VERBS: readonly LocalVerb[] = [
   },
   {
     kind: 'local',
+    name: 'run',
+    syntax: '[command...]',
+    description: "run a program with the Redis of its project in REDIS_URL; 'slotcache run --help' has its options",
+    daily: ['start', 'give a program its REDIS_URL: run --project shop -- COMMAND'],
+    options: [['--project <name>', 'the name of your application']],
+    run() {
+      throw new Failure(EXIT.usage, "'run' must be the first word after 'slotcache'");
+    },
+  },
+  {
+    kind: 'local',
+    name: 'stop',
+    description: 'stop the local servers of a project; the data of openRedis stay',
+    options: [new Option('--project <name>', 'the name of your application').makeOptionMandatory()],
+    run: async (context, _args, { project }) =>
+      (await import('./project/servers')).stopProject(context, String(project)),
+  },
+  {
+    kind: 'local',
     name: 'url',
     description:
       'on a machine of slotcache node: wait until the cluster serves, and print the URL for applications; with --tls, that of the TLS port',

@@ -25,6 +25,8 @@ export interface ConfigLogin extends TlsFlags {
   readonly passwordFile?: string;
   /** The proxy that takes a restore, without TLS, if the login is that of a machine of `slotcache node`. */
   readonly proxy?: TcpAddress & { readonly password: string; readonly path?: string };
+  /** The socket of a local server, which stands for all nodes. */
+  readonly socket?: string;
   /** The directory of that machine. */
   readonly directory?: string;
   /** Where that machine keeps its scheduled backups. */
@@ -51,6 +53,7 @@ type Access = Omit<NodeLogin, 'host' | 'port'>;
 
 /** Without facts, the data nodes are taken to be set up like the config servers. */
 export function serverAccessOf(login: ConfigLogin, options: VerbOptions, facts: DualWriteFactsReply | null): Access {
+  if (login.socket !== undefined) return atSocket(login.socket);
   const password = passwordOf(login, options.serverPasswordFile, 'CACHECTL_SERVER_PASSWORD_FILE');
   if (facts === null) return { password, tls: tlsOf(login) };
   return {
@@ -61,8 +64,13 @@ export function serverAccessOf(login: ConfigLogin, options: VerbOptions, facts: 
 }
 
 export function proxyAccessOf(login: ConfigLogin, options: VerbOptions): Access {
+  if (login.socket !== undefined) return atSocket(login.socket);
   const password = passwordOf(login.proxy ?? login, options.proxyPasswordFile, 'CACHECTL_PROXY_PASSWORD_FILE');
   return { password, tls: login.proxy === undefined ? tlsOf(login) : null };
+}
+
+function atSocket(path: string): Access {
+  return { path, name: path, password: '' };
 }
 
 function passwordOf(login: Pick<ConfigLogin, 'password'>, file: VerbOptions[string], variable: string): string {

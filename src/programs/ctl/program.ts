@@ -240,15 +240,15 @@ async function run(
   }
   if (verb.withAllArguments !== undefined && args.length === verb.syntax!.split(' ').length)
     return verb.withAllArguments(adminContextOf(terminal, given), args, options);
-  const common = options['standalone'] === undefined ? withMachineLogin(given) : given;
+  const common = (options['standalone'] ?? options['project']) === undefined ? withMachineLogin(given) : given;
   return perform(terminal, verb, args, options, common).catch((error: unknown) => explainOutage(error, common));
 }
 
 /** An option that names a cluster counts before the variables that name an admin, or one of its clusters. */
-function commonOptionsOf(program: Command, { standalone, survivor }: VerbOptions): CommonOptions {
+function commonOptionsOf(program: Command, { project, standalone, survivor }: VerbOptions): CommonOptions {
   const given = program.opts<CommonOptions>();
   const isTyped = (name: string): boolean => program.getOptionValueSource(name) === 'cli';
-  const namesServers = ['servers', 'nodeDir'].some(isTyped) || (standalone ?? survivor) !== undefined;
+  const namesServers = ['servers', 'nodeDir'].some(isTyped) || (project ?? standalone ?? survivor) !== undefined;
   if (namesServers && !['admin', 'token', 'cluster'].some(isTyped)) return { ...given, cluster: '', namesAdmin: false };
   const hasAdmin = program.getOptionValueSource('admin') !== 'default';
   return { ...given, namesAdmin: hasAdmin || given.token !== '' || Boolean(given.cluster) };

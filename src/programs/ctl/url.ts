@@ -114,7 +114,12 @@ async function urlWithoutMachine(
   const control = new ConfigClient((words, retry) => Caller.send(callerOptions(login, CALL_MS_MAX), words, retry));
   const proxy = (await control.read('PROXY LIST')).find((row) => row['lease-left-ms'] > 0);
   if (proxy === undefined) throw new Failure(EXIT.unreachable, "no proxy serves; 'slotcache status' says why");
-  const url = withUser(`redis://${proxy.id.split('/')[0]}`, await control.view(), wishes, say);
+  const url = withUser(
+    `${wishes.tls === true ? 'rediss' : 'redis'}://${proxy.id.split('/')[0]}`,
+    await control.view(),
+    wishes,
+    say,
+  );
   return { value: { url }, text: url };
 }
 

@@ -1,7 +1,7 @@
 /**
  * ClusterNode: one member of a test cluster. It keeps its name, its port and its disk across restarts.
  */
-import { Random, type Log, type World } from '../../base';
+import { Random, type Log, type TestClock, type World } from '../../base';
 import type { ConfigNode } from '../../nodes/config';
 import type { ProxyNode } from '../../nodes/proxy';
 import type { DataNode } from '../../nodes/server';
@@ -9,7 +9,6 @@ import { SimulatedDisk } from '../disk';
 import { HOST, urlOf } from '../runtime/endpoint';
 import type { TestNetwork } from '../runtime/test-network';
 import { TestProcess } from '../runtime/test-process';
-import type { TestClock } from '../test-clock';
 
 export type AnyNode = ConfigNode | DataNode | ProxyNode;
 

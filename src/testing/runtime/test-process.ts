@@ -10,12 +10,12 @@ import {
   realWorld,
   silentLog,
   type Log,
+  type TestClock,
   type Timers,
   type World,
 } from '../../base';
 import type { Listener, Network } from '../../net';
 import type { SimulatedDisk } from '../disk';
-import type { TestClock } from '../test-clock';
 import type { Endpoint } from './endpoint';
 import type { TestNetwork } from './test-network';
 
@@ -65,6 +65,7 @@ export class TestProcess {
       ...realWorld({ clock: { ...realClock, wallMs: clock.wallMs }, timers, files: disk ?? realFiles, log }),
       network: network.of(this),
       trustsClock: true,
+      isOfTestKit: true,
     };
   }
 

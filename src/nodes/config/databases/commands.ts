@@ -51,12 +51,23 @@ export const DATABASE_COMMANDS: Readonly<Record<string, Declaration>> = {
     does: 'Forgets that a database has used several slots together, and undoes DATABASES DIVIDE.',
     run: ({ args }) => withInteger(args[0], 0, (database) => propose({ does: 'forget-uses', database })),
   },
+  'DATABASES KEEP': {
+    usage: 'database',
+    does: 'Begins to make a database whole for SLOTCACHE WHOLE, and replies at once. Repeating it changes nothing.',
+    run: ({ args, state }) => withInteger(args[0], 0, (database) => keepWhole(state, database)),
+  },
   'DATABASES NOTE': {
     usage: 'database transaction|command|script example',
     does: 'Reports that a database has used several slots together. Repeating it changes nothing.',
     run: ({ args, state }) => withInteger(args[0], 0, (database) => noteUse(state, database, args[1], args[2])),
   },
 };
+
+function keepWhole(state: ConfigState, database: number): ConfigReply {
+  const entry = state.view.databases.entryOf(database);
+  if (entry?.mode === 'whole' || entry?.change !== undefined) return value(state.view.version);
+  return propose({ does: 'set-database-mode', database, mode: 'whole', group: null });
+}
 
 /** Nodes repeat a note until the view has it, so one that would change nothing must stay out of the log. */
 function noteUse(state: ConfigState, database: number, word: string, example: string): ConfigReply {

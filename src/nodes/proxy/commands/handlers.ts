@@ -47,6 +47,13 @@ const declareCache: LocalCommand = (call) => {
   toAllGroups(unlessError(([first], reply) => reply.raw(first)))(call);
 };
 
+const keepWhole: LocalCommand = ({ node, reply, session: { database } }) => {
+  const { view } = node.router;
+  const isTogether = view.groups.length === 1 || view.databases.modeOf(database) !== 'spread';
+  const ofFixedGroups = isTogether ? 'OK' : `give each proxy the setting database-mode "${database} whole"`;
+  reply.text(node.controlPlane?.wholeRequests.stateOf(view, database) ?? ofFixedGroups);
+};
+
 /** Handlers that answer for this process only. */
 export const OWN_HANDLERS: LocalCommands = {
   ...administrationCommands,
@@ -65,6 +72,7 @@ const BY_HANDLING: readonly (readonly [Handling, LocalCommands])[] = [
       ...OWN_HANDLERS,
       ...inAllWorkers,
       ...tenantCommands,
+      'SLOTCACHE WHOLE': keepWhole,
       'CONFIG GET': orGetFromServer(OWN_HANDLERS['CONFIG GET']),
       'CONFIG SET': orSetAtServers(orChangeListeners(inAllWorkers['CONFIG SET'])),
     },

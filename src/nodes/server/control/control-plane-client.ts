@@ -26,6 +26,7 @@ import {
   expectationOf,
   readServerAnswer,
   ViewLink,
+  WholeRequests,
   type Connect,
   type Duty,
   type ServerLeaseAnswer,
@@ -78,6 +79,7 @@ export class ControlPlaneClient implements ViewFollower {
   readonly rollback: Rollback;
   readonly localOverrides: LocalOverrides;
   readonly sharedSettings: SharedSettings;
+  readonly wholeRequests = new WholeRequests((words, answered) => this.ask(words, answered));
   /** When the config servers last answered a renewal (monotonic ms); null before the first time. */
   answeredMs: number | null = null;
   /** The duty in the last answer. */
@@ -210,9 +212,9 @@ export class ControlPlaneClient implements ViewFollower {
     return this.link?.lastFailure ?? '';
   }
 
-  /** Sends a request to the config servers. `answered` is not called if none is connected. */
-  ask(words: Words, answered: ReplyHandler): void {
-    this.link?.ask(words, answered);
+  /** Sends a request to the config servers. Returns false if none is connected; `answered` is not called then. */
+  ask(words: Words, answered: ReplyHandler): boolean {
+    return this.link?.ask(words, answered) ?? false;
   }
 
   renewNow(): void {

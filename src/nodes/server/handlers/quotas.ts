@@ -1,5 +1,5 @@
 /**
- * The commands by which applications, gateways and other masters tell a node of quotas; see ../quotas/.
+ * The commands by which applications, gateways and other masters tell a node what their keys need; see ../quotas/.
  * TENANTS and USAGE are exempt from ACL rules, as those of control.ts are.
  */
 import { argumentString, NO_AUTH, replyValue, type Handlers, type server } from '../../../commands';
@@ -18,6 +18,10 @@ export const quotaHandlers = {
       return call.reply.error('ERR the pattern of a cache is such as {shop/pages:*');
     if (call.node.ensureQuotas().caches.declare(head, limit, call.argc === 5)) call.reply.ok();
     else call.reply.error('ERR this server has too many caches');
+  },
+
+  'SLOTCACHE WHOLE'({ node: { controlPlane, moves }, reply, session }) {
+    reply.text(controlPlane?.wholeRequests.stateOf(moves!.view, session.database.index) ?? 'OK');
   },
 
   'SLOTCACHE TENANTS'(call) {

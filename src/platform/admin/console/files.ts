@@ -36,7 +36,7 @@ export class ConsoleFiles {
   private readonly answers = new Map<string, RawAnswer>();
 
   /** The page finds this word in its `data-mode`. */
-  constructor(private readonly mode: 'platform' | 'single' = 'platform') {}
+  constructor(private readonly mode: 'platform' | 'single' | 'local' = 'platform') {}
 
   has(path: string): boolean {
     return FILES.has(path);

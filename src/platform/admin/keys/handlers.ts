@@ -26,8 +26,8 @@ const audited = (input: object): object => input;
 export function keyHandlers({ clock, timers }: World, nodesFor: NodesOf) {
   async function atProxy<Answer>(nodes: Nodes, work: (client: Client) => Promise<Answer>): Promise<Answer> {
     using client = closing(await nodes.connectToProxy());
-    // With `read-from nearest`, a replica could still show a key that was just deleted.
-    const working = client.command('READWRITE').then(() => work(client));
+    // With `read-from nearest`, a replica could still show a key that was just deleted. A local server refuses this command.
+    const working = client.pipeline([['READWRITE']]).then(() => work(client));
     return await within(timers, REQUEST_MS_MAX, 'the proxy', working);
   }
 

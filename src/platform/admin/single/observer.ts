@@ -21,7 +21,7 @@ import { figuresOf } from '../history/node-meter';
 import { Scraped } from '../history/scraped';
 import { LONG_REPLY_MS_MAX, Nodes, type Reach } from '../traffic/nodes';
 import { scrapedOf } from './info-samples';
-import { nodeAt, readSurvey, surveyInOutage, type Survey } from './survey';
+import { nodeAt, readSurvey, surveyInOutage, surveyOfOne, type Survey } from './survey';
 
 /** How `cachectl console` reaches its cluster. */
 export interface SingleReach extends Reach {
@@ -32,6 +32,8 @@ export interface SingleReach extends Reach {
   adviceOn(node: NodeRecord): string;
   /** What the machine knows while the config servers do not answer. */
   readonly outage?: string | undefined;
+  /** The address of a server that is in no cluster. */
+  readonly alone?: string;
 }
 
 export const SINGLE_NAME = 'cluster';
@@ -182,6 +184,7 @@ export class Observer {
   }
 
   private async askConfigs(): Promise<void> {
+    if (this.reach.alone !== undefined) return void (this.survey = surveyOfOne(this.reach.alone));
     try {
       this.reach = this.reachOf(this.facts);
       const { control } = this.callerOf('', this.reach.configs, CONFIG_MS_MAX);

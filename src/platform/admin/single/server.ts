@@ -30,6 +30,8 @@ export interface SingleOptions {
   readonly bind: string;
   readonly port: number;
   readonly isReadOnly: boolean;
+  /** The console of a local server shows only its keys. */
+  readonly isLocal?: boolean;
   /** The facts tell how the data nodes are logged in to. They are null until a config server has answered. */
   readonly reachOf: (facts: DualWriteFactsReply | null) => SingleReach;
   readonly control: ConfigClient;
@@ -43,7 +45,7 @@ export interface SingleOptions {
 /** Serves until the process ends. @throws CacheError LISTEN_FAILED (rejects) */
 export async function serveSingle(world: World, options: SingleOptions): Promise<{ port: number; token: string }> {
   const token = newSecret();
-  const files = new ConsoleFiles('single');
+  const files = new ConsoleFiles(options.isLocal === true ? 'local' : 'single');
   const events = new Events(world.timers);
   const observer = new Observer(world, options.reachOf, (topic) => events.announce(topic));
   const handlers = { ...handlersOf(world, observer, options), ...events.handlers() };

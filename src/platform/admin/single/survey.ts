@@ -73,6 +73,12 @@ export function surveyInOutage(view: ClusterView | null, others: readonly Survey
   };
 }
 
+/** Such a server is asked for its keys as a proxy is. */
+export function surveyOfOne(address: string): Survey {
+  const nodes = [nodeAt('proxy', address, { state: 'running', health: 'up' })];
+  return { view: null, outage: null, verdict: null, findings: [], notes: [], nodes, machines: [] };
+}
+
 function membersOf(view: ClusterView): SurveyedNode[] {
   return view.groups.flatMap(({ id: group, members }) =>
     members.map(({ id, role, zone }) =>

@@ -29,13 +29,16 @@ export async function serveConsole(context: VerbContext, options: VerbOptions): 
   const control = new ConfigClient((words, retry) =>
     Caller.send(callerOptions(loginNow(), context.timeoutMs), words, retry),
   );
-  await Caller.send(callerOptions(first, FIRST_CALL_MS_MAX), ['STATUS'], 'always').catch((error: Error) => {
-    if (!isRefusal(error, 'unreachable')) throw error;
-    context.say(`${error.message}\nThe console shows what the other nodes know, and keeps trying.`);
-  });
+  const isLocal = first.socket !== undefined;
+  if (!isLocal)
+    await Caller.send(callerOptions(first, FIRST_CALL_MS_MAX), ['STATUS'], 'always').catch((error: Error) => {
+      if (!isRefusal(error, 'unreachable')) throw error;
+      context.say(`${error.message}\nThe console shows what the other nodes know, and keeps trying.`);
+    });
   const { port, token } = await serveSingle(operationOf(context).world, {
     bind,
     port: wantedPort,
+    isLocal,
     isReadOnly: options.readOnly === true,
     control,
     changes: new Changes(() => ({ ...context, control, login: loginNow() }), options),
@@ -81,6 +84,7 @@ function reachOf(
   return {
     configs,
     outage,
+    ...(login.socket !== undefined && { alone: String(options.standalone) }),
     seeds: { server: seedsOf(survivor, machines?.firstGroupPort), proxy: seedsOf(proxy, application?.port) },
     secrets: [login, ofServers, ofProxies].flatMap(({ password }) => password || []),
     loginAt({ address: host, id: name, kind, port }) {

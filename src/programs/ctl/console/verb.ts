@@ -1,6 +1,7 @@
 /**
  * `slotcache console`. Its steps are loaded when it runs, because they need the admin.
  */
+import { ONE_OF_PROJECT, orAtProject } from '../project/options';
 import { long } from '../verb';
 
 export const CONSOLE_PORT = 6398;
@@ -15,7 +16,8 @@ export const CONSOLE_VERB = long('console', '', 'serve the web console of this c
     ['--proxy-password-file <file>', 'password of the proxies, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
     ['--survivor <address>', 'a data node, through which the groups are found if no config server answers'],
     ['--proxy <address>', 'a proxy for that case'],
+    ...ONE_OF_PROJECT,
   ],
   steps: async (context, _words, options) =>
-    (await import('./serve')).serveConsole(context, { port: String(CONSOLE_PORT), ...options }),
+    orAtProject(context, { port: String(CONSOLE_PORT), ...options }, (await import('./serve')).serveConsole),
 });

@@ -2,9 +2,10 @@
  * `slotcache keys largest`: analyses a snapshot of each group while it arrives. A replica spares the master, and nothing is stored.
  */
 import { realClock } from '../../../base';
-import { backUp } from '../../../operations';
+import { backUp, snapshotOf } from '../../../operations';
 import { bytesText } from '../../../parts/documents';
 import { analysisDocument, analysisOptions, Analyzer, merge, type Analysis } from '../../../platform/analysis';
+import { ClusterView } from '../../../slots';
 import { EXIT, Failure } from '../failure';
 import { checkedAddress, serverAccessOf } from '../login';
 import { optionsOf } from '../platform/analysis-verbs';
@@ -20,9 +21,15 @@ export async function showLargestKeys(context: VerbContext, options: VerbOptions
     throw new Failure(EXIT.usage, `for a cluster of cache-admin, run 'slotcache analyses run ${managed?.name}'`);
   const chosen = analysisOptions(optionsOf({ top: String(ROWS), ...options }));
   const operation = operationOf(context);
-  const access = serverAccessOf(login, options, await control.read('DUALWRITE FACTS'));
+  const isLocal = login.socket !== undefined;
+  const access = serverAccessOf(login, options, isLocal ? null : await control.read('DUALWRITE FACTS'));
   const loginAt = (member: string) => ({ ...checkedAddress(member), ...access });
-  const { snapshots, view } = await backUp({ ...operation, loginAt, prefersReplicas: true });
+  const { snapshots, view } = isLocal
+    ? {
+        snapshots: [{ pieces: snapshotOf(operation.world, loginAt(String(options.standalone)), operation.signal) }],
+        view: ClusterView.empty,
+      }
+    : await backUp({ ...operation, loginAt, prefersReplicas: true });
   const parts: Analysis[] = [];
   let bytes = 0;
   for await (const { pieces } of snapshots) {
@@ -35,7 +42,7 @@ export async function showLargestKeys(context: VerbContext, options: VerbOptions
     parts.push(analyzer.finish());
   }
   const analysis = parts.reduce((sum, part) => merge(sum, part));
-  const { facts, sections, title } = analysisDocument(analysis, 'the cluster');
+  const { facts, sections, title } = analysisDocument(analysis, isLocal ? 'the local server' : 'the cluster');
   const shown = SHOWN_SECTIONS.map((name) => sections.find((section) => section.title === name)!);
   const cut = shown.map((section) => ({
     title: section.title,

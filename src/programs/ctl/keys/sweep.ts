@@ -10,9 +10,10 @@ import { undoCommandOf } from '../dump/undo';
 import { EXIT, Failure } from '../failure';
 import { type VerbContext, type VerbOptions } from '../verb';
 
-/** @param time null deletes the keys */
-export async function sweepKeys(context: VerbContext, time: string | null, options: VerbOptions): Promise<void> {
+/** Without a time as its second argument, it deletes the keys. */
+export async function sweepKeys(context: VerbContext, options: VerbOptions): Promise<void> {
   const [pattern] = context.args;
+  const time = context.args.at(1) ?? null;
   if (context.namesAdmin === true)
     throw new Failure(
       EXIT.usage,

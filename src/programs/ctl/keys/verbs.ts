@@ -3,6 +3,7 @@
  */
 import { fail, SERVER_PASSWORD, STANDALONE } from '../dump/verbs';
 import { deleteOneKey, expireOneKey } from '../platform/key-verbs';
+import { ONE_OF_PROJECT, orAtProject } from '../project/options';
 import type { Heading, Verb } from '../verb';
 
 const SWEEP_OPTIONS = [
@@ -12,7 +13,11 @@ const SWEEP_OPTIONS = [
   ['--proxy-password-file <file>', 'its password, if it differs (env: CACHECTL_PROXY_PASSWORD_FILE)'],
   SERVER_PASSWORD,
   STANDALONE,
+  ...ONE_OF_PROJECT,
 ] as const;
+
+const sweep: NonNullable<Verb['steps']> = async (context, _words, options) =>
+  orAtProject(context, options, (await import('./sweep')).sweepKeys).catch(fail);
 
 export const KEY_VERBS: readonly (Heading | Verb)[] = [
   {
@@ -28,9 +33,10 @@ export const KEY_VERBS: readonly (Heading | Verb)[] = [
       ['--top <count>', 'how many are listed (20; at most 1000)'],
       ['--prefix <text>', 'only keys that begin so'],
       SERVER_PASSWORD,
+      ...ONE_OF_PROJECT,
     ],
     steps: async (context, _words, options) =>
-      (await import('./largest')).showLargestKeys(context, options).catch(fail),
+      orAtProject(context, options, (await import('./largest')).showLargestKeys).catch(fail),
   },
   {
     kind: 'change',
@@ -40,7 +46,7 @@ export const KEY_VERBS: readonly (Heading | Verb)[] = [
       "delete the keys that match, as in 'cart:*': it shows them first, goes gently, and prints the undo. On the platform, give a cluster and one key instead",
     options: SWEEP_OPTIONS,
     withAllArguments: deleteOneKey,
-    steps: async (context, _words, options) => (await import('./sweep')).sweepKeys(context, null, options).catch(fail),
+    steps: sweep,
   },
   {
     kind: 'change',
@@ -50,7 +56,6 @@ export const KEY_VERBS: readonly (Heading | Verb)[] = [
       "the same, but they expire after a time such as 90s, 30m or 7d, unless they would sooner. On the platform, give a cluster, one key, and seconds or 'never' instead",
     options: SWEEP_OPTIONS,
     withAllArguments: expireOneKey,
-    steps: async (context, _words, options) =>
-      (await import('./sweep')).sweepKeys(context, context.args[1], options).catch(fail),
+    steps: sweep,
   },
 ];

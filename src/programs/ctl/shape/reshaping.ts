@@ -40,6 +40,8 @@ export interface Goal {
   readonly replicas: number | null;
   readonly onlyPrepares: boolean;
   readonly usesOrdinals: boolean;
+  /** A whole database may get less room than it has. */
+  readonly mayShrinkRoom?: boolean;
   /** The `maxmemory` that the nodes are about to get; 0 if it is unknown or no limit. */
   readonly maxBytes: number;
   readonly limitMs: number;
@@ -189,7 +191,7 @@ export class Reshaping {
   private async check(facts: Facts): Promise<string> {
     const { shape, view, wanted } = facts;
     const { groups } = this.goal;
-    const capacity = shape.configs === undefined ? '' : await this.checkMachines(wanted);
+    const capacity = shape.configs === undefined ? '' : await this.checkMachines(wanted, view);
     if (this.needsDrain(view) && this.goal.sharesMemory !== true) await this.plan();
     await this.refuseStrays(facts);
     const addsGroup = groups !== shape.groups && view.group(groups) === null;
@@ -203,13 +205,16 @@ export class Reshaping {
     return capacity;
   }
 
-  private async checkMachines({ replicas }: Shape): Promise<string> {
+  private async checkMachines({ replicas }: Shape, view: ClusterView): Promise<string> {
     const layout = wantedLayoutOf(await readFacts(this.context.control));
     if (layout === null) return '';
     const wanted = { groups: this.goal.groups, replicas: replicas ?? layout.replicas };
     const obstacle = whyShapeFails(layout, wanted);
     if (obstacle !== null) throw new Failure(EXIT.refused, obstacle);
     const [before, after] = [layout, wanted].map((shape) => capacityOf(layout, shape));
+    const [room, laterRoom] = [before / layout.groups, after / wanted.groups];
+    if (wanted.groups > layout.groups && laterRoom < room && this.goal.mayShrinkRoom !== true)
+      refuseLessRoom(view, `from ${bytesText(room)} to ${bytesText(laterRoom)}`);
     const change = `; the capacity ${before === 0 ? 'becomes' : `goes from ${bytesText(before)} to`} ${bytesText(after)}`;
     if (after >= before || wanted.groups <= layout.groups) return change;
     return `${change}, because more data nodes share the same machines. For more room, add machines or raise --memory-limit`;
@@ -342,6 +347,21 @@ export class Reshaping {
     this.context.say(text);
     return CHANGED;
   }
+}
+
+/** A whole database lives in one group, and more groups on the same machines are each smaller. */
+function refuseLessRoom(view: ClusterView, change: string): void {
+  const database = view.databases.entries.find(({ mode }) => mode === 'whole')?.database;
+  if (database === undefined) return;
+  const spreading =
+    view.soleOwner === null
+      ? ''
+      : ` If its application never uses keys of several slots together, first run 'slotcache databases set ${database} spread'.`;
+  throw new Failure(
+    EXIT.refused,
+    `database ${database} is whole, so it has the room of one group, which would go ${change}. ` +
+      `Add machines first, or raise --memory-limit for more room.${spreading} To accept less room, add --force`,
+  );
 }
 
 /** Returns null if these groups have all their members, and those are in sync. */

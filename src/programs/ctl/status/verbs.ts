@@ -9,6 +9,7 @@ import { findMachineLogin, type MachineLogin } from '../machine-login';
 import { explainOutage } from './outage';
 import { factsText, machinesText, overviewOf } from './overview';
 import { textOf, wrapped } from '../present';
+import { PROJECT } from '../project/options';
 import { read, type Verb, type VerbContext } from '../verb';
 
 const INDENT = '    ';
@@ -20,7 +21,9 @@ export const STATUS_VERB: Verb = read(
   "is it well, how full and how busy, its machines and its last backup; --wide adds the config servers' view",
   {
     daily: ['look', 'is it well, how full and how busy; for a script, use check'],
-    async steps(context) {
+    options: [PROJECT],
+    async steps(context, _words, { project }) {
+      if (project !== undefined) return (await import('../project/servers')).showProject(context, String(project));
       const { control, isWide, login, show } = context;
       const reply = await control.read('STATUS').catch((error: unknown) => explainOutage(error, login ?? {}, show));
       const status = withOldLeader(withLostCluster(reply, machineOf(login)));

@@ -4,11 +4,23 @@
  * Everything internal (leases, heartbeats, slices of work) stays on real time. So a jump causes no failover, and a clock
  * that stands still stops nothing.
  */
-import { CacheError, realClock, realTimers } from '../base';
-import { fakedWallMs } from './faked-globals';
+import { CacheError } from '../errors';
+import { realClock, realTimers } from '../world';
 
 /** A faked clock gives no notice when it jumps. */
 const POLL_MS = 2;
+
+/** The time that the test itself sees. */
+export function fakedWallMs(): number {
+  // After a test file, Jest 30 deletes the members of a global that was ever faked, or puts getters with a warning there.
+  const date = globalThis.Date as Partial<DateConstructor> | undefined;
+  const isGone = date === undefined || Object.getOwnPropertyDescriptor(date, 'now')?.get !== undefined;
+  if (isGone || date.now === undefined) return realClock.wallMs();
+  // A call of a spy would count, and would use up a value that the test has meant for its own code.
+  const spy = date.now as { getMockImplementation?(): (() => number) | undefined };
+  const nowMs = spy.getMockImplementation === undefined ? date.now() : spy.getMockImplementation()?.call(date);
+  return nowMs ?? (date as { clock?: { now: number } }).clock?.now ?? realClock.wallMs();
+}
 
 export class TestClock {
   /** The time that is added to the wall clock. */
@@ -17,9 +29,10 @@ export class TestClock {
   private advancedMs = 0;
   private readonly checks = new Set<() => void>();
 
-  constructor(private readonly followsFakeTimers = false) {}
+  /** @param fakedMs gives the time that a test has faked; null follows the real one */
+  constructor(private readonly fakedMs: (() => number) | null) {}
 
-  readonly wallMs = (): number => (this.followsFakeTimers ? fakedWallMs() : realClock.wallMs()) + this.offsetMs;
+  readonly wallMs = (): number => (this.fakedMs?.() ?? realClock.wallMs()) + this.offsetMs;
 
   advance(durationMs: number): void {
     if (!Number.isSafeInteger(durationMs) || durationMs < 0)
@@ -32,7 +45,7 @@ export class TestClock {
   after(delayMs: number, task: () => void): () => void {
     const dueMs = this.elapsedMs + delayMs;
     const plan = (): (() => void) =>
-      realTimers.after(this.followsFakeTimers ? POLL_MS : Math.ceil(dueMs - this.elapsedMs), check);
+      realTimers.after(this.fakedMs !== null ? POLL_MS : Math.ceil(dueMs - this.elapsedMs), check);
     const check = (): void => {
       cancelTimer();
       if (this.elapsedMs < dueMs) cancelTimer = plan();
@@ -47,6 +60,6 @@ export class TestClock {
   }
 
   private get elapsedMs(): number {
-    return (this.followsFakeTimers ? fakedWallMs() : realClock.monotonicMs()) + this.advancedMs;
+    return (this.fakedMs?.() ?? realClock.monotonicMs()) + this.advancedMs;
   }
 }

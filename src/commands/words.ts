@@ -1,7 +1,7 @@
 /**
- * Reads a command as a slow log has it: as texts, of which the long ones are cut and the last ones may be left out.
+ * Reads a command that is given as words. A slow log has it so, but cuts the long ones, and may leave the last ones out.
  */
-import { ascii } from '../base';
+import { ascii, demand, stringOfBytes } from '../base';
 import { commands } from './catalogue';
 import { FLAG_READONLY, FLAG_RUNS_SCRIPT } from './flags';
 import { KeyPositions } from './keys';
@@ -9,6 +9,27 @@ import { findKeys, resolve, type CommandSpec } from './table';
 
 const MORE_ARGUMENTS = /^\.\.\. \(\d+ more arguments\)$/;
 const SHOWN_CHARS_MAX = 200;
+const DECIDING_BYTES_MAX = 64;
+
+/**
+ * Returns the words of a command that are keys, also for scripts, XREAD and others whose keys have no fixed places. A command that
+ * is unknown or malformed has none.
+ * @throws CacheError BAD_SETTING unless it gets an array
+ * @example
+ * keysOfCommand(['EVAL', 'return 1', 2, 'a', 'b', 'argument']); // ['a', 'b']
+ */
+export function keysOfCommand<Word extends string | number | bigint | Uint8Array>(words: readonly Word[]): Word[] {
+  demand(Array.isArray(words as unknown), "keysOfCommand() takes the words of a command, as in ['GET', 'a']");
+  // Only short words decide where the keys are, so values are not copied.
+  const texts = words.map((word) =>
+    typeof word === 'object'
+      ? stringOfBytes(word, 0, Math.min(word.length, DECIDING_BYTES_MAX))
+      : String(word)
+          .slice(0, DECIDING_BYTES_MAX)
+          .replaceAll(/[^\0-\x7f]/g, '?'),
+  );
+  return words.length === 0 ? [] : parse(texts).keys.map((at) => words[at]);
+}
 
 /** `key` is the first one, or '' if there is none. An unknown command has its first word as its name. */
 export function nameAndKeyIn(words: readonly string[]): { name: string; key: string } {

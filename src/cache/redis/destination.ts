@@ -1,0 +1,205 @@
+/**
+ * Destination: the server of one project for `openRedis`, its relay and `slotcache run`. It leads each new connection to the present
+ * master, and logs it in.
+ */
+import type { Socket } from 'node:net';
+import { CacheError, demand, realTimers, sleep } from '../../base';
+import { addressText, type Client, type Network } from '../../net';
+import { connectTo, type ServerUrl } from '../../parts/external/connect';
+import { LocalServer } from '../local-server';
+import { warningsOf, type SharedCacheOptions } from '../options';
+import type { Place } from '../place';
+import { isOutage, quietNetwork, Remote, withinAwake } from '../remote';
+import { claimDatabase, type Claim } from './claim';
+import type { Passage } from './passage';
+import { Watch } from './watch';
+
+export interface Destination {
+  /** The database of the project. */
+  readonly database: number;
+  /** The user and the password at the server; null if it needs none. */
+  readonly login: readonly [user: string, password: string] | null;
+  /** Rejects for a mistake in the setup. */
+  open(): Promise<void>;
+  /** Rejects if no server can be reached. */
+  connect(passage: Passage): Promise<void>;
+  close(): void;
+}
+
+/** It can be sent to another thread. */
+export interface DestinationOptions extends Place {
+  readonly tls?: SharedCacheOptions['tls'];
+}
+
+/** Without this limit, a client waits for minutes for a machine that has lost its power or its network. */
+const CONNECT_MS = 1000;
+/** A server that has no Sentinels is waited for, because it may be running a script. */
+const GREETING_MS_MAX = 10_000;
+const CLAIM_MS_MAX = 30_000;
+const RENEW_CLAIM_MS = 30_000;
+const LOADING_POLL_MS = 50;
+const RESTART_MS = 1000;
+
+/** @throws CacheError BAD_SETTING, FILE_FAILED */
+export function destinationOf(options: DestinationOptions): LocalDestination | RemoteDestination {
+  return options.url === undefined ? new LocalDestination(options) : new RemoteDestination(options.url, options);
+}
+
+/** The clients only reconnect. So this keeps one idle connection, and starts the server again when that closes. */
+export class LocalDestination implements Destination {
+  readonly database = 0;
+  readonly login = null;
+  readonly local: LocalServer;
+  private readonly report = warningsOf('Redis cannot be reached');
+  private socket: Socket | null = null;
+  private isClosed = false;
+
+  constructor(place: Place) {
+    this.local = new LocalServer({ ...place, name: null });
+  }
+
+  open(): Promise<void> {
+    return this.local.reach(async () => {
+      if (this.isClosed) return;
+      await this.greet(quietNetwork((socket) => (this.socket = socket)));
+      this.socket!.once('close', this.restart);
+    });
+  }
+
+  connect(passage: Passage): Promise<void> {
+    return this.local.reach(() => passage.dial((network) => this.greet(network)));
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.socket?.destroy();
+  }
+
+  private readonly restart = (): void => {
+    if (this.isClosed) return;
+    this.open().catch((error: Error) => {
+      this.report(error);
+      realTimers.after(RESTART_MS, this.restart);
+    });
+  };
+
+  /** The server accepts connections while it loads its files, but not all clients wait for the end of that. */
+  private async greet(network: Network): Promise<Client> {
+    const client = await connectTo(this.local.server, {}, network);
+    const ping = () =>
+      client.pipeline([['PING']]).catch((cause: Error) => {
+        throw new CacheError('CONNECT_FAILED', `the local server does not answer: ${cause.message}`, { cause });
+      });
+    while (/LOADING/.test(String(await ping()))) await sleep(realTimers, LOADING_POLL_MS);
+    return client;
+  }
+}
+
+export class RemoteDestination implements Destination {
+  readonly remote: Remote;
+  database: number;
+  private readonly report = warningsOf('Redis cannot be reached');
+  /** Whether the environment has named the database. */
+  private readonly isDatabaseNamed: boolean;
+  private readonly watches = new Map<string, Watch>();
+  private claiming: Promise<void> | null = null;
+  private stopRenewing: (() => void) | null = null;
+  private isClosed = false;
+
+  constructor(
+    url: string,
+    private readonly options: DestinationOptions,
+  ) {
+    this.remote = new Remote(url, { timeoutMs: CONNECT_MS, tls: options.tls });
+    const named = options.variable === undefined ? '' : (process.env['SLOTCACHE_DATABASE'] ?? '');
+    const { database } = this.remote.server;
+    demand(/^\d{0,9}$/.test(named), 'SLOTCACHE_DATABASE must be the number of a database');
+    demand(
+      named === '' || [0, Number(named)].includes(database),
+      `${options.variable} names database ${database}, but SLOTCACHE_DATABASE is ${named}. Remove one of them`,
+    );
+    this.isDatabaseNamed = named !== '' || database !== 0;
+    this.database = database || Number(named);
+    demand(
+      options.variable !== 'REDIS_URL' || !LocalServer.hasDataOf(options.project),
+      `REDIS_URL names a server, but the project '${options.project}' has data at a local one. ` +
+        'Set SLOTCACHE_URL=local to go on with these, or SLOTCACHE_URL to that URL',
+    );
+  }
+
+  get login(): Destination['login'] {
+    const { password, user } = this.server;
+    return user + password === '' ? null : [user || 'default', password];
+  }
+
+  /** An application must be able to start during an outage, but a wrong login would only show in the clients' endless attempts. */
+  open(): Promise<void> {
+    return this.claim().catch((error: CacheError) => (isOutage(error) ? this.report(error) : Promise.reject(error)));
+  }
+
+  async connect(passage: Passage): Promise<void> {
+    await this.claim();
+    await this.remote.reach(() => {
+      const { server } = this;
+      const watch = this.watches.getOrInsertComputed(addressText(server.address), () => new Watch(this.remote, server));
+      return passage.dial((network) => this.greet(server, network), watch.add.bind(watch));
+    });
+  }
+
+  close(): void {
+    this.isClosed = true;
+    this.stopRenewing?.();
+  }
+
+  private get server(): ServerUrl {
+    return { ...this.remote.server, database: this.database };
+  }
+
+  /** Sentinels may still name a master that has just become a replica. */
+  private greet(server: ServerUrl, network: Network): Promise<Client> {
+    const hasSentinels = this.remote.masterName !== null;
+    const greeted = this.remote.logIn(server, network, { binary: true }).then(async (client) => {
+      const [reply] = await client.pipeline([[hasSentinels ? 'HELLO' : 'PING']]);
+      if (reply instanceof CacheError && /^(NOAUTH|DENIED|ERR max number)/.test(reply.message)) throw reply;
+      if (/,role,(replica|slave),/.test(String(reply)))
+        throw new CacheError('CONNECT_FAILED', 'the master has become a replica');
+      return client;
+    });
+    return withinAwake(hasSentinels ? CONNECT_MS : GREETING_MS_MAX, addressText(server.address), greeted);
+  }
+
+  /** No client is connected before the project has its database. */
+  private claim(): Promise<void> {
+    this.claiming ??= this.remote
+      .reach(() => this.visit((client) => this.claimAt(client)))
+      .catch((error: Error) => {
+        this.claiming = null;
+        throw error;
+      });
+    return this.claiming;
+  }
+
+  private async claimAt(client: Client): Promise<void> {
+    const { project } = this.options;
+    if (project === undefined) return;
+    const warn = (message: string): void => process.emitWarning(message, 'SlotcacheWarning');
+    const { database, user } = this.server;
+    const claim = await claimDatabase(client, { project, user, database, mayMove: !this.isDatabaseNamed, warn });
+    this.database = claim.database;
+    if (!this.isClosed) this.stopRenewing ??= realTimers.every(RENEW_CLAIM_MS, () => this.renew(claim));
+  }
+
+  private renew(claim: Claim): void {
+    this.remote
+      .reach(() => this.visit((client) => claim.renew(client)))
+      .catch((error: CacheError) => isOutage(error) || process.emitWarning(error.message, 'SlotcacheWarning'));
+  }
+
+  private async visit(work: (client: Client) => Promise<void>): Promise<void> {
+    const { server } = this;
+    let socket: Socket | undefined;
+    const network = quietNetwork((opened) => (socket = opened));
+    const done = this.greet(server, network).then(work);
+    await withinAwake(CLAIM_MS_MAX, addressText(server.address), done).finally(() => socket?.destroy());
+  }
+}
