@@ -140,7 +140,7 @@ The other benches only print their result.
 
 Options
   --quick      fewer requests and keys: for a first impression, not for publication
-  --only TEXT  for basket, unusual, quiet, ways, tails and cliffs: the workloads whose name contains TEXT; may be repeated
+  --only TEXT  for basket, unusual, quiet, ways, url, tails and cliffs: the workloads whose name contains TEXT; may be repeated
                for cluster: idle, proxy, file, direct, clients, clients-file or failover
                for quorum: the columns default, async, wait or valkey
                for machines: reboot, crash, dump, move or restart

@@ -50,7 +50,7 @@ export async function benchUrl(options: Options): Promise<Report> {
   await clients[1]
     .pipeline()
     .mset('short', profile(170), 'long', profile(45_000))
-    .rpush('list', ...Array.from({ length: 100 }, () => profile(40)))
+    .rpush('list', ...Array.from({ length: 100 }, (_, i) => `entry number ${i}`))
     .exec();
   const pairs: Side[][] = [
     clients.map((client) => ({ meter: new CpuMeter(process.pid), send: (each) => calls(client, each) })),
@@ -61,6 +61,7 @@ export async function benchUrl(options: Options): Promise<Report> {
   ];
   const rows: string[][] = [];
   for (const each of CASES) {
+    if (options.only?.some((text) => each.name.includes(text)) === false) continue;
     const cells: string[] = [];
     for (const sides of pairs) {
       const micros: number[][] = [[], []];

@@ -22,6 +22,7 @@ import { CacheError } from '../base';
 
 const SOCKET_PATH_BYTES_MAX = 103;
 const STICKY = 0o1000;
+const WRITABLE_BY_ALL = 0o002;
 
 export class LocalFolder {
   readonly path: string;
@@ -99,8 +100,9 @@ function makeRoot(root: string, fill: () => void): void {
   try {
     mkdirSync(root, { recursive: true, mode: 0o700 });
     const status = lstatSync(root);
-    if (!status.isDirectory() || (!isOurs(root) && isShared(dirname(root))))
-      throw new Error('it is not a folder of this user');
+    const isExposed = !isOurs(root) || (status.mode & WRITABLE_BY_ALL) !== 0;
+    if (!status.isDirectory() || (isExposed && isShared(dirname(root))))
+      throw new Error('it is not a folder that only this user can change');
     if (isOurs(root) && (status.mode & 0o077) !== 0) chmodSync(root, 0o700);
     fill();
   } catch (cause) {

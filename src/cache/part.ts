@@ -149,7 +149,7 @@ export class Part<Value> implements CachePart<Value> {
       entries.nameOf(key);
       return { key, bytes: encodedWith(pair[1], policy, entries) };
     });
-    await Promise.all(writes.map(({ bytes, key }) => entries.set(key, bytes, policy)));
+    await writeEach(writes, ({ bytes, key }) => entries.set(key, bytes, policy));
   }
 
   async delete(key: Key): Promise<boolean> {
@@ -157,14 +157,14 @@ export class Part<Value> implements CachePart<Value> {
   }
 
   async deleteMany(keys: readonly Key[]): Promise<number> {
-    const existed = await Promise.all(this.keysOf('deleteMany', keys).map((key) => this.entries.delete(key)));
+    const existed = await writeEach(this.keysOf('deleteMany', keys), (key) => this.entries.delete(key));
     return existed.filter(Boolean).length;
   }
 
   async invalidate(given: string | readonly string[]): Promise<void> {
     this.keyOf('');
     const tags = checkedTags(typeof given === 'string' ? [given] : (given ?? null));
-    await Promise.all(tags.map((tag) => this.entries.delete(markOf(tag))));
+    await writeEach(tags, (tag) => this.entries.delete(markOf(tag)));
   }
 
   async clear(prefix = ''): Promise<void> {
@@ -213,6 +213,15 @@ async function inPortions<Item, Result>(
   const results: Result[] = [];
   for (let first = 0; first < all.length; first += PORTION_KEYS)
     results.push(...(await Promise.all(work(all.slice(first, first + PORTION_KEYS), first))));
+  return results;
+}
+
+/** It goes on after a failure, because only a write that has been tried leaves its key in doubt. */
+async function writeEach<Item, Result>(items: readonly Item[], write: (item: Item) => Promise<Result>) {
+  let failure: { error: unknown } | undefined;
+  const note = (error: unknown): void => void (failure ??= { error });
+  const results = await inPortions(items, (portion) => portion.map((item) => write(item).catch(note)));
+  if (failure !== undefined) throw failure.error;
   return results;
 }
 

@@ -25,7 +25,7 @@ let writtenMs = REAL;
 export function tellTime(folder: string): void {
   if (folders.size === 0) renewAtWrites();
   folders.add(folder);
-  renewTime();
+  renew();
   write(folder);
 }
 
@@ -42,7 +42,7 @@ function renewAtWrites(): void {
   const globals = runInThisContext('globalThis') as Record<symbol, { renew: () => void } | undefined>;
   const name = Symbol.for('slotcache.testTime');
   if (globals[name] === undefined) {
-    const current = (globals[name] = { renew: renewTime });
+    const current = (globals[name] = { renew });
     realTimers.every(RENEW_MS, () => current.renew());
     subscribe('net.client.socket', (message) => {
       const { socket } = message as { socket: Socket };
@@ -53,12 +53,10 @@ function renewAtWrites(): void {
       });
     });
   }
-  globals[name].renew = renewTime;
+  globals[name].renew = renew;
 }
 
-/** Must be called before a write that bypasses `write` of a socket. */
-export function renewTime(): void {
-  if (folders.size === 0) return;
+function renew(): void {
   const nowMs = fakedWallMs();
   // A faked clock that has just been stopped still shows the real time.
   const isFaked = Math.abs(nowMs - realClock.wallMs()) > CLOCKS_DIFFER_MS || 'clock' in (globalThis.Date ?? {});

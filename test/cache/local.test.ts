@@ -135,8 +135,9 @@ test('misses do not grow a small server without a bound', async () => {
   await expect.poll(tracked).toBeLessThanOrEqual(1024);
 });
 
-test('a folder that others can enter is refused', async () => {
+test('a folder that others can change is refused where all may write', async () => {
   mkdirSync(root);
   chmodSync(root, 0o777);
+  chmodSync(join(root, '..'), 0o1777);
   await expect(open()).rejects.toThrow('only this user');
 });

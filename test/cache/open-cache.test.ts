@@ -488,9 +488,9 @@ test('a loaded value that cannot be stored is returned, and reported', async () 
   await using server = await startServer();
   const errors: string[] = [];
   const [cache] = await two(server.url, { onError: ({ message }) => errors.push(message) });
-  const load = () => ({ home: new URL('http://a') });
+  const load = () => ({ home: new AbortController() });
   expect(await Promise.all([cache.fetch('k', load), cache.fetch('k', load)])).toEqual([load(), load()]);
-  expect([errors, await cache.has('k')]).toEqual([[expect.stringContaining('instance of URL')], false]);
+  expect([errors, await cache.has('k')]).toEqual([[expect.stringContaining('instance of AbortController')], false]);
 });
 
 test('a cache leaves a former master, if its address leads to the new one', async () => {

@@ -92,7 +92,9 @@ test('a cycle is kept', () => {
 });
 
 test('what would come back changed is refused with its place', () => {
-  expect(() => storedOf({ user: { home: new URL('http://a') } })).toThrow('value.user.home is an instance of URL');
+  expect(() => storedOf({ user: { home: new AbortController() } })).toThrow(
+    'value.user.home is an instance of AbortController',
+  );
   expect(() => storedOf(new Map([[1, () => 1]]))).toThrow('a function');
   expect(() => storedOf(undefined)).toThrow('store null');
 });

@@ -125,6 +125,23 @@ test('ioredis repeats only reads, and only those after the last write', async ()
   expect(await Promise.all(calls)).toEqual(['error', 'error', '1']);
 });
 
+test('commands that leave together are each counted', async () => {
+  await using server = await startServer({ requirepass: 'secret' });
+  const link = await linkTo(server.port);
+  const client = WAYS['ioredis 6'](await open(link.url));
+  const values = Array.from({ length: 300 }, (_, i) =>
+    i % 50 === 0 ? Buffer.from(`${i}`) : 'é😀'.repeat(i % 7 === 0 ? i * 200 : i),
+  );
+  await Promise.all(values.map((value) => client.rpush('all', value)));
+  expect(await client.lrange('all', 0, '-1')).toEqual(values.map(String));
+  link.passes = 0;
+  const results = Promise.allSettled(Array.from({ length: 100 }, () => client.incr('n')));
+  await until('they have run', () => server.node.keyspace.database(2).size === 3);
+  link.cut();
+  expect(new Set((await results).map(({ status }) => status))).toEqual(new Set(['rejected']));
+  expect(await client.get('n')).toBe('100');
+});
+
 test('a blocking command and a busy application keep their connections', async () => {
   await using server = await startServer();
   const redis = await open(server.url);

@@ -3,12 +3,10 @@
  */
 import { Duplex } from 'node:stream';
 import { copyBytes, nextTurn, realTimers } from '../../base';
-import { COMMAND, CommandParser, NO_LIMITS } from '../../resp';
 import { keepingAlive } from '../remote';
-import { renewTime } from '../test-time';
+import { CommandSender } from './command-sender';
 import type { Destination } from './destination';
 import { Passage } from './passage';
-import { Repeatable } from './repeatable';
 
 /** The base class that ioredis declares has private members, so no other type can be assigned to it. */
 export type ConnectorClass = new (options: unknown) => never;
@@ -20,10 +18,8 @@ const CLOSED_BY_CLIENT = '-Connection is closed.\r\n';
 
 class PassageStream extends Duplex {
   connecting = true;
-  private readonly parser = new CommandParser(NO_LIMITS);
   /** They are passed on after the read, because a listener of the application may throw. */
-  private replies: Buffer[] = [];
-  private readonly repeatable = new Repeatable();
+  private readonly replies: Buffer[] = [];
   private isRefd = true;
   private readonly passage = new Passage({
     deliver: (buffer, start, end) => {
@@ -32,7 +28,7 @@ class PassageStream extends Duplex {
       this.replies.push(copy);
     },
     delivered: () => this.passReplies(),
-    errorsOf: (tally) => tally.errors(this.repeatable.count, this.writableEnded ? CLOSED_BY_CLIENT : undefined),
+    errorsOf: (tally) => tally.errors(this.sender.repeatable.count, this.writableEnded ? CLOSED_BY_CLIENT : undefined),
     ended: (cause) => {
       // A command that an error causes must wait for the next connection.
       this.writable = false;
@@ -40,6 +36,7 @@ class PassageStream extends Duplex {
       this.destroy(cause ?? undefined);
     },
   });
+  private readonly sender: CommandSender = new CommandSender(this.passage);
 
   constructor(destination: Destination) {
     super({ allowHalfOpen: false });
@@ -60,22 +57,14 @@ class PassageStream extends Duplex {
 
   /** The buffers of a Writable would only add their cost to those of the socket. */
   override write(chunk: string | Buffer): boolean {
-    const { parser, passage } = this;
-    const bytes = typeof chunk === 'string' ? Buffer.from(chunk) : chunk;
-    parser.feed(bytes, 0, bytes.length);
-    while (parser.next() === COMMAND) {
-      passage.tally.add(parser);
-      this.repeatable.add(parser);
-    }
-    renewTime();
-    passage.writes++;
-    passage.connection!.write(bytes);
+    this.sender.write(chunk);
     return true;
   }
 
   override _read(): void {}
 
   override _final(done: () => void): void {
+    this.sender.flush();
     if (this.passage.connection === null) this.destroy();
     else this.passage.connection.finish();
     this.once(
@@ -86,6 +75,7 @@ class PassageStream extends Duplex {
   }
 
   override _destroy(error: Error | null, done: (error: Error | null) => void): void {
+    this.sender.flush();
     this.passage.closed(null);
     done(error);
   }
@@ -114,9 +104,7 @@ class PassageStream extends Duplex {
   }
 
   private passReplies(): void {
-    const { replies } = this;
-    if (replies.length === 1) this.emit('data', replies.pop());
-    else if (replies.length > 1) this.emit('data', Buffer.concat(replies.splice(0)));
+    while (this.replies.length > 0) this.emit('data', this.replies.shift());
   }
 }
 

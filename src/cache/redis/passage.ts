@@ -40,7 +40,7 @@ export class Passage implements ConnectionHandler, Watched {
   constructor(private readonly events: PassageEvents) {}
 
   get awaitedWrites(): number {
-    return this.tally.isWaiting ? this.writes : 0;
+    return this.tally.awaited > 0 ? this.writes : 0;
   }
 
   /** Opens a connection for `greet`, which may log in, and takes it over when that resolves. A failed attempt can be repeated. */

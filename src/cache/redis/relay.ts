@@ -83,7 +83,7 @@ class Visitor implements ConnectionHandler {
     else this.flushCommands();
     if (this.toServer.length > UNSENT_BYTES_MAX) this.client.pauseReading();
     if (result === NEED_MORE) return;
-    if (!this.passage.tally.isWaiting) this.say(`-ERR ${parser.errorText}\r\n`);
+    if (this.passage.tally.awaited === 0) this.say(`-ERR ${parser.errorText}\r\n`);
     this.passage.closed(null);
   }
 

@@ -48,8 +48,9 @@ export class Tally {
   private readonly subscribed = { plain: false, sharded: false };
   private readonly parser = new ReplyParser();
 
-  get isWaiting(): boolean {
-    return this.answered < this.sent;
+  /** The number of commands without a reply. */
+  get awaited(): number {
+    return this.sent - this.answered;
   }
 
   add(command: ReceivedCommand): void {
@@ -79,7 +80,7 @@ export class Tally {
 
   /** Returns an error for each command without a reply, except for some of the last ones. */
   errors(spared = 0, text = UNKNOWN): Buffer {
-    const errors = Array.from({ length: this.sent - this.answered - spared }, () => text);
+    const errors = Array.from({ length: this.awaited - spared }, () => text);
     for (const { name, number } of this.specials.toArray())
       if (name === null && text === UNKNOWN) errors[number - this.answered] = SEND_AGAIN;
     this.answered = this.sent;

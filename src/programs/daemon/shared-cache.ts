@@ -53,7 +53,7 @@ async function serve(): Promise<void> {
     ...serverDaemon,
     // An application waits for this start, so there is no warm-up.
     make(world) {
-      const node = makeNode(testPid === 0 ? world : following(new TestClock(toldTimeIn('.')), world), null);
+      const node = makeNode(testPid === 0 ? world : following(new TestClock(toldTimeIn(folder)), world), null);
       node.hitEstimator.postpone(Infinity);
       return node.once('ready', () => watch(node));
     },

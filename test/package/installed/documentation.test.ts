@@ -61,6 +61,7 @@ const TOURS: Readonly<Record<string, readonly Step[]>> = {
   ],
   'one server': [
     { page: 'docs/guides/one-server.md', before: INSTALL, lastLine: /^hello$/ },
+    { page: 'docs/guides/one-url.md', lastLine: /^stopped: redis$/ },
     { page: 'docs/guides/memory.md', lastLine: /^compressed +\d+ B/ },
     { page: 'docs/guides/monitoring.md', lastLine: /^200$/ },
     { page: 'docs/guides/security.md', lastLine: /^PONG$/ },

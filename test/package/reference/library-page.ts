@@ -20,7 +20,7 @@ export const LIBRARY_PAGES: readonly LibraryPage[] = [
   {
     file: 'cache.md',
     entries: ['slotcache/cache'],
-    main: 'openCache SharedCacheOptions SharedCache CachePart PartOptions FetchOptions SetOptions SharedCacheStats openRedis OpenRedisOptions OpenedRedis keyvStore withSharedCache',
+    main: 'openCache SharedCacheOptions SharedCache CachePart PartOptions FetchOptions SetOptions SharedCacheStats CacheCodec openRedis OpenRedisOptions OpenedRedis keyvStore withSharedCache',
   },
   {
     file: 'nodes.md',

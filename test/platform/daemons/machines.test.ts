@@ -18,7 +18,7 @@ import { hasMinio, startMinio } from './minio';
 import { serve } from './prometheus-programs';
 
 const PYTHON = process.env['SLOTCACHE_PYTHON'] ?? '/usr/bin/python3';
-const GUIDE = textOf('docs/guides/production.md');
+const GUIDE = textOf('docs/reference/direct-name.md');
 const LONG = { timeout: 900_000 };
 const works = (program: string, ...args: string[]): boolean => spawnSync(program, args).status === 0;
 const hasClients = Zones.reasonAgainst() === null && works('haproxy', '-v') && works(PYTHON, '-c', 'import redis');
@@ -29,7 +29,6 @@ afterEach(killChildren);
 /** Each prints the start and the end of every write that has succeeded. */
 async function startWriters(machine: Machine): Promise<Record<string, Child>> {
   const variables = (await machine.cachectl('url', '--sentinel', '--direct')).trim().split('\n');
-  // With the variables of the test runner, openRedis would start a private server.
   const env = { PATH: process.env['PATH'], ...Object.fromEntries(variables.map((line) => line.split('='))) };
   const port = freePort();
   const file = join(makeFolder(), 'haproxy.cfg');
@@ -62,7 +61,6 @@ while True:
         print(repr(error), file=sys.stderr)
     time.sleep(0.02)`;
   return {
-    ioredis: node(blocksOf(GUIDE, 'js')[0]),
     'redis-py': new Child([PYTHON, '-c', blocksOf(GUIDE, 'python')[0] + loop], { env }),
     // With three connections, one is at each proxy.
     HAProxy: node(`import Redis from 'ioredis';
