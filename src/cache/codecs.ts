@@ -72,7 +72,7 @@ export function withInstances([value, list]: [unknown, StandIn[]], codecs: Codec
     if (!standIns.has(part)) return part;
     const [name, data] = part as StandIn;
     const codec = codecs.get(name);
-    if (codec === undefined) throw new Error(`this process lacks the codec ${name}`);
+    if (codec === undefined) throw new Error(`there is no codec ${name}`);
     return codec.decode(inner(data) as never);
   });
 }

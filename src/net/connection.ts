@@ -6,7 +6,6 @@
  * overwrites. `write` returns whether the transport has taken the bytes, so that buffers can return to
  * their pool.
  */
-import type { Socket } from 'node:net';
 import type { ByteSink } from '../base';
 import type { KernelSocket } from './socket-buffers';
 
@@ -45,7 +44,7 @@ export interface Connection extends ByteSink {
 /** Receives the events of a connection. */
 export interface ConnectionHandler {
   /** @internal Gets the socket of a connection that we open, so that it can give the attempt up. It must set the probes of TCP. */
-  dialing?(socket: Socket): void;
+  dialing?(socket: import('node:net').Socket): void;
   /** `buffer[start, end)` has arrived. The range is valid only until this function returns. */
   received(buffer: Uint8Array, start: number, end: number): void;
   /** A hint: these bytes will probably be `received` in this turn, and so will bytes of other connections. */

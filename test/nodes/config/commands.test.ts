@@ -293,6 +293,7 @@ describe('the commands', () => {
         "DATABASES SET database spread|split|whole [GROUP id]",
         "DATABASES DIVIDE database",
         "DATABASES FORGET database",
+        "DATABASES KEEP database",
         "DATABASES NOTE database transaction|command|script example",
         "SLOTS RULES [EXACT]",
         "SLOTS SET-RULES [rule ...] [FORCE] [EXACT]",

@@ -115,7 +115,7 @@ function endBy(signal: NodeJS.Signals): void {
 }
 
 function say(text: string): void {
-  console.error(`slotcache run: ${printableLines(text)}`);
+  console.error(`slotcache: ${printableLines(text)}`);
 }
 
 function fail(code: number, text: string): never {
