@@ -2,11 +2,13 @@
  * A shop in Node and a worker in Python go on while masters, proxies and machines are lost. Only their environment differs from
  * place to place. No write runs twice, no job is lost, and each call ends.
  */
-import { spawnSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { readlinkSync } from 'node:fs';
+import { Redis } from 'ioredis';
+import { openRedis } from 'slotcache/cache';
 import { afterEach, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { serversIn } from '../../cache/local';
-import { Child, killChildren } from '../../harness/child';
+import { Child, killChildren, READY } from '../../harness/child';
 import { build } from '../../harness/daemon';
 import { makeFolder } from '../../harness/folder';
 import { withMachines, type Machine } from '../../harness/machines';
@@ -142,6 +144,52 @@ test.skipIf(!hasPython || Zones.reasonAgainst() !== null).each([
         return () => zone.mend();
       },
     });
+    await first.untilHealthy();
+    const larger = ['shape', '--groups', '3', '--dry-run'];
+    await expect(first.cachectl(...larger)).rejects.toThrow('database 0 is whole, so it has the room of one group');
+    expect(await first.cachectl(...larger, '--force')).toContain('the shape becomes');
   };
   await withMachines(makeFolder(), work, [], zones.all);
 });
+
+test.skipIf(Zones.reasonAgainst() !== null)(
+  'one silent connection behind an address that answers is found',
+  LONG,
+  async () => {
+    const zones = Zones.make(1);
+    onTestFinished(() => zones.dispose());
+    const [zone] = zones.all;
+    const server = new Child([
+      ...zone.enter,
+      process.execPath,
+      'dist/bin/cache-server.js',
+      '--requirepass',
+      'secret',
+      '--save',
+      '',
+    ]);
+    await server.says(READY);
+    await using redis = await openRedis({ project: 'shop', url: `redis://:secret@${zone.host}:6379` });
+    const [writer, waiter, healthy, slow] = [redis.ioredis, redis.url, redis.ioredis, redis.url].map((way) =>
+      new Redis(way as string).on('error', () => undefined),
+    );
+    onTestFinished(() => [writer, waiter, healthy, slow].forEach((client) => client.disconnect()));
+    const ports = await Promise.all(
+      [writer, waiter].map(async (client) => /addr=[\d.]+:(\d+)/.exec(String(await client.client('INFO')))![1]),
+    );
+    const calls = [waiter.blpop('jobs', 0)];
+    await sleep(500);
+    for (const port of ports)
+      execFileSync('ip', ['-n', zone.namespace, 'rule', 'add', 'ipproto', 'tcp', 'dport', port, 'blackhole']);
+    const sinceMs = Date.now();
+    const errors = await Promise.all(
+      [...calls, writer.incr('n')].map((call) => call.catch(({ message }) => message.split(' ')[0])),
+    );
+    expect([errors, await healthy.get('n')]).toEqual([['UNKNOWNOUTCOME', 'UNKNOWNOUTCOME'], '1']);
+    expect(Date.now() - sinceMs).toBeLessThan(PAUSE_MS_MAX);
+
+    // A server that runs a long script answers no PING either.
+    const script = "redis.call('INCR', 'n') local t = os.clock() while os.clock() - t < 7 do end return 'done'";
+    expect([await slow.eval(script, 0), await healthy.get('n')]).toEqual(['done', '2']);
+  },
+);
