@@ -77,6 +77,13 @@ export function withInstances([value, list]: [unknown, StandIn[]], codecs: Codec
   });
 }
 
+/** Jest gives each test file classes of its own, while V8 deserialises with those of Node. */
+export function withOwnClasses(value: unknown): unknown {
+  return mapped(value, (part) =>
+    types.isDate(part) ? new Date(part.getTime()) : types.isRegExp(part) ? new RegExp(part) : part,
+  );
+}
+
 /** Copies the containers of a value, with their cycles. `replace` gets each object first, and returns it to have it copied. */
 function mapped(whole: unknown, replace: (part: object, inner: (data: unknown) => unknown) => unknown): unknown {
   const copies = new Map<object, unknown>();
@@ -92,7 +99,10 @@ function mapped(whole: unknown, replace: (part: object, inner: (data: unknown) =
       const set = copies.getOrInsert(part, new Set()) as Set<unknown>;
       for (const each of part) set.add(copy(each));
     } else if (isPlain(part)) {
-      const parts = copies.getOrInsert(part, Array.isArray(part) ? part.slice() : { ...part }) as Json;
+      const parts = copies.getOrInsert(
+        part,
+        Array.isArray(part) ? Object.assign([], part, { length: part.length }) : { ...part },
+      ) as Json;
       for (const name of Object.keys(parts)) parts[name] = copy(parts[name]);
     } else return part;
     return copies.get(part);

@@ -17,7 +17,7 @@
 import { types } from 'node:util';
 import { DefaultDeserializer, deserialize, serialize } from 'node:v8';
 import { CacheError } from '../base';
-import { NODE_CODECS, withInstances, withStandIns, type Codecs, type StandIn } from './codecs';
+import { NODE_CODECS, withInstances, withOwnClasses, withStandIns, type Codecs, type StandIn } from './codecs';
 import { copyOf, copyOfView, freeze, heapBytesOf, isPlain, isTree, type Json } from './objects';
 import { STAMP_LENGTH, type Tagging } from './tags';
 
@@ -254,7 +254,8 @@ let hasWarned = false;
 /** Bun has a format of its own, and no class to derive from. */
 function deserialized(bytes: Buffer): unknown {
   try {
-    return 'Bun' in globalThis ? deserialize(bytes) : new OwningDeserializer(bytes).value();
+    const value: unknown = 'Bun' in globalThis ? deserialize(bytes) : new OwningDeserializer(bytes).value();
+    return DefaultDeserializer instanceof Function ? value : withOwnClasses(value);
   } catch (cause) {
     const reason = 'Bun reads a Date, Map, Set or Buffer only from Bun, and Node and Deno do not read those of Bun';
     if (!hasWarned) process.emitWarning(`A cached value counts as missing: ${cause}. ${reason}`, 'SlotcacheWarning');

@@ -1,7 +1,7 @@
 /** `slotcache run`, and the verbs for the local servers of a project. */
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { startServer } from 'slotcache/testing';
+import { startCluster, startServer } from 'slotcache/testing';
 import { beforeAll, beforeEach, expect, test } from 'vitest';
 import { serversIn } from '../cache/local';
 import { build } from '../harness/daemon';
@@ -71,6 +71,24 @@ test('the URL leads to the server of the environment, as openRedis in the progra
   expect(await refused.end).toEqual([125, null]);
 });
 
+test('upload brings the data of each project into its own database', async () => {
+  await using cluster = await startCluster({ groups: 2, configs: 1, replicas: 0 });
+  const fills = (project: string) =>
+    `${CLIENT} Promise.all([r.set('login', '${project}', 'EX', 500), ...Array.from({ length: 500 }, (_, i) => r.rpush('q' + i, i))]).then(() => process.exit())`;
+  const upload = async (project: string, more = {}, ...flags: string[]) => {
+    const { end } = start(['upload', '--project', project, ...flags], { SLOTCACHE_URL: cluster.url, ...more });
+    return (await end)[0];
+  };
+  for (const project of ['shop', 'blog']) expect(slotcache(...run(fills(project)).with(2, project))).toBe('0 ');
+  const codes = [await upload('shop'), await upload('blog'), await upload('blog', { SLOTCACHE_DATABASE: '1' })];
+  expect([...codes, await upload('shop'), await upload('shop', {}, '--replace')]).toEqual([0, 2, 0, 1, 0]);
+  const reads = `${CLIENT} r.multi().get('login').ttl('login').lmove('q1', 'q2', 'LEFT', 'LEFT').dbsize().exec().then((all) => { console.log(all.map(([, each]) => each).join()); process.exit(); })`;
+  for (const [database, project] of ['shop', 'blog'].entries())
+    expect(await start(run(reads).with(2, project), { SLOTCACHE_URL: `${cluster.url}/${database}` }).line).toMatch(
+      new RegExp(`^${project},4\\d\\d,1,501`),
+    );
+});
+
 test('status, keys, console and stop reach the servers of a project', async () => {
   expect(slotcache('status', '--project', 'shop')).toMatch(/^1 .*the project .?shop.? has no local server/);
   const fills = `${CLIENT} require('slotcache/cache').openCache({ project: 'shop', name: 'a-name-of-more-than-16' })
@@ -80,9 +98,9 @@ test('status, keys, console and stop reach the servers of a project', async () =
     /redis +running +3 .*\ncache a-name-of-more-than-16 +running +\d /,
   );
   expect(slotcache('keys', 'largest', '--project', 'shop')).toContain('cart:1');
-  expect(
-    slotcache('keys', 'delete', '*:1}', '--project', 'shop', '--cache', 'a-name-of-more-than-16', '--yes'),
-  ).toContain('deleted 1 keys');
+  expect(slotcache('keys', 'delete', '1', '--project', 'shop', '--cache', 'a-name-of-more-than-16', '--yes')).toContain(
+    'deleted 1 keys',
+  );
   expect(slotcache('stop', '--project', 'shop')).toBe('0 stopped: redis, cache a-name-of-more-than-16\n');
   await until('they have ended', () => serversIn(env['SLOTCACHE_DIR']).length === 0);
   expect(slotcache('status', '--project', 'shop')).toMatch(/redis +stopped/);

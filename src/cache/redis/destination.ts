@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net';
 import { CacheError, demand, realTimers, sleep } from '../../base';
-import { addressText, type Client, type Network } from '../../net';
+import { addressText, systemNetwork, type Client, type Network } from '../../net';
 import { connectTo, type ServerUrl } from '../../parts/external/connect';
 import { LocalServer } from '../local-server';
 import { warningsOf, type SharedCacheOptions } from '../options';
@@ -146,6 +146,12 @@ export class RemoteDestination implements Destination {
     });
   }
 
+  /** Does some work over one connection to the database of the project. */
+  async use<Result>(work: (client: Client) => Promise<Result>): Promise<Result> {
+    await this.claim();
+    return work(await this.remote.reach(() => this.greet(this.server, systemNetwork)));
+  }
+
   close(): void {
     this.isClosed = true;
     this.stopRenewing?.();
@@ -174,6 +180,8 @@ export class RemoteDestination implements Destination {
       .reach(() => this.visit((client) => this.claimAt(client)))
       .catch((error: Error) => {
         this.claiming = null;
+        if (error.message.startsWith('ERR DB index'))
+          error.message += `: the server has no database ${this.database}. Name another one in the URL or in SLOTCACHE_DATABASE`;
         throw error;
       });
     return this.claiming;

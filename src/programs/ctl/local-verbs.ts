@@ -40,6 +40,16 @@ export const LOCAL_VERBS: readonly LocalVerb[] = [
   },
   {
     kind: 'local',
+    name: 'upload',
+    description: 'copy the local Redis of a project to the server that the environment names',
+    options: [
+      new Option('--project <name>', 'the name of your application').makeOptionMandatory(),
+      ['--replace', 'also replace keys that the server has already'],
+    ],
+    run: async (context, _args, options) => (await import('./project/upload')).upload(context, options),
+  },
+  {
+    kind: 'local',
     name: 'url',
     description:
       'on a machine of slotcache node: wait until the cluster serves, and print the URL for applications; with --tls, that of the TLS port',

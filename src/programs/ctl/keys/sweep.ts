@@ -31,7 +31,10 @@ export async function sweepKeys(context: VerbContext, options: VerbOptions): Pro
   if (matched === 0) return context.show({ matched, changed: 0, undo: null }, `no key matches ${shellWord(pattern)}`);
   for (const { count, database, examples } of sweep.found)
     context.say(`${countText(count)} keys of database ${database} match, such as ${examples.join(', ')}`);
-  if (!hasHistory) context.say('This cannot be undone, because not all servers keep a history.');
+  if (!hasHistory)
+    context.say(
+      `This cannot be undone, because ${options.standalone === undefined ? 'not all servers keep a' : 'the server keeps no'} history.`,
+    );
   await context.confirm(options, {
     question: time === null ? 'Delete them?' : `Let them expire in ${time} at the latest?`,
     yesDoes: time === null ? 'deletes them' : 'lets them expire',

@@ -4,7 +4,6 @@
  * It has a parser of its own, because the words of the program must stay as they are.
  */
 import { spawn } from 'node:child_process';
-import { readFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { isatty } from 'node:tty';
 import { parseArgs } from 'node:util';
@@ -15,6 +14,7 @@ import { newPassword, startRelay, urlOfRelay } from '../../../cache/redis/relay'
 import { keepingAlive } from '../../../cache/remote';
 import { useTransport, type TcpAddress } from '../../../net';
 import { printableLines } from '../../../parts/documents';
+import { tlsOptionsOf } from './options';
 
 const USAGE = `Usage: slotcache run --project NAME [options] -- COMMAND [ARGUMENT...]
 
@@ -75,12 +75,8 @@ function parse(args: readonly string[]) {
 }
 
 /** Resolves with the variables for the program. */
-async function serve({ cacert, cert, key, project, servername }: ReturnType<typeof parse>['values']) {
-  const files = Object.entries({ ca: cacert, cert, key }).flatMap(([name, path]) =>
-    path ? [[name, readFileSync(path)]] : [],
-  );
-  const tls =
-    files.length === 0 && !servername ? undefined : { ...Object.fromEntries(files), ...(servername && { servername }) };
+async function serve({ project, ...flags }: ReturnType<typeof parse>['values']) {
+  const tls = tlsOptionsOf(flags);
   const place = await keepingAlive(checkedPlaceOf({ project }, ''));
   useTransport('auto');
   const destination = destinationOf({ ...place, tls });

@@ -3,7 +3,7 @@
  */
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { MINUTE_MS, realTimers, shownWord, sleep, systemFile } from '../../../base';
+import { realTimers, shownWord, sleep, systemFile } from '../../../base';
 import { LocalFolder, rootOf } from '../../../cache/local-folder';
 import { NAME_FILE } from '../../../cache/local-server';
 import { checkProject } from '../../../cache/options';
@@ -11,7 +11,7 @@ import { LocalDestination } from '../../../cache/redis/destination';
 import { keepingAlive } from '../../../cache/remote';
 import type { Client } from '../../../net';
 import { logIn } from '../../../operations/login';
-import { bytesText, countText, shellWord } from '../../../parts/documents';
+import { bytesText, countText } from '../../../parts/documents';
 import { infoField, keyCountOf } from '../../../parts/metrics';
 import { EXIT, Failure } from '../failure';
 import { textOf } from '../present';
@@ -41,19 +41,30 @@ export async function atProject(context: VerbContext, options: VerbOptions): Pro
   const found =
     all.find((each) => each.cache === (cache ?? null)) ??
     (cache === undefined && all.length === 1 ? all[0] : undefined);
-  const caches = all.flatMap((each) => each.cache ?? []).join(', ');
-  if (found === undefined)
-    throw new Failure(
-      EXIT.refused,
-      caches === '' ? 'the project has no local cache that runs' : `choose with --cache among: ${caches}`,
-    );
-  const place = { url: undefined, project, private: false, test: null, lingerMs: 2 * MINUTE_MS };
-  if (found.cache === null) await keepingAlive(new LocalDestination(place).open());
+  const caches = all.flatMap((each) => each.cache ?? []).join(', ') || 'none';
+  if (found === undefined) {
+    const lack =
+      cache === undefined ? 'has only caches, so choose one with --cache' : `has no cache ${shownWord(cache)}`;
+    throw new Failure(EXIT.refused, `the project ${lack}. Those that run are: ${caches}`);
+  }
+  if (found.cache === null) await startRedisOf(project, context.say);
   const login = { servers: [], password: '', socket: found.folder.socket };
+  // The first argument is a pattern, which means the keys as the application names them.
+  const args = context.args.map((word, i) => (i === 0 && found.cache !== null ? `{${found.cache}:${word}}` : word));
   return [
-    { ...context, login },
+    { ...context, args, login },
     { ...options, standalone: LOCAL_ADDRESS },
   ];
+}
+
+/** Keeps the server of `openRedis` running while this process does. Resolves with its socket. */
+export async function startRedisOf(project: string, say?: (line: string) => void): Promise<string> {
+  const found = serversOf(project).find(({ cache }) => cache === null);
+  if (found === undefined) throw new Failure(EXIT.refused, `the project ${shownWord(project)} has no local Redis`);
+  if ((await atServer(found.folder, (client) => client.command('PING'))) === null) say?.('starting the local server');
+  // A server that was stopped ends again soon after this verb.
+  await keepingAlive(new LocalDestination({ url: undefined, project, private: false, test: null, lingerMs: 1 }).open());
+  return found.folder.socket;
 }
 
 export async function showProject({ show }: Pick<VerbContext, 'show'>, project: string): Promise<void> {
@@ -87,7 +98,7 @@ export async function showProject({ show }: Pick<VerbContext, 'show'>, project: 
 }
 
 /** The data of `openRedis` stay, and those of the caches end with their servers. */
-export async function stopProject({ say, show }: Pick<VerbContext, 'say' | 'show'>, project: string): Promise<void> {
+export async function stopProject({ show }: Pick<VerbContext, 'show'>, project: string): Promise<void> {
   const stopped: string[] = [];
   const used: Found[] = [];
   for (const found of serversOf(project)) {
@@ -112,8 +123,9 @@ export async function stopProject({ say, show }: Pick<VerbContext, 'say' | 'show
   await sleep(realTimers, RESTART_MS);
   const states = await Promise.all(used.map(({ folder }) => atServer(folder, (client) => client.command('PING'))));
   if (states.some((state) => state !== null))
-    say(
-      `A program of this project still runs, and has started its server again. End it, and repeat 'slotcache stop --project ${shellWord(project)}'.`,
+    throw new Failure(
+      EXIT.refused,
+      'a program of this project still runs, and has started its server again. End it, and repeat this',
     );
 }
 
