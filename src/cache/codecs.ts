@@ -13,7 +13,7 @@ import { isPlain, type Json } from './objects';
  * const codecs = { url: { type: URL, encode: (url: URL) => url.href, decode: (href: string) => new URL(href) } };
  */
 export interface CacheCodec {
-  /** The class. Its subclasses count too. */
+  /** The class. Its subclasses count too, unless they have a codec of their own. */
   readonly type: abstract new (...given: never[]) => object;
   /** Returns anything that the cache can store. */
   encode(instance: never): unknown;
@@ -22,7 +22,7 @@ export interface CacheCodec {
 }
 
 export type Codecs = ReadonlyMap<string, CacheCodec>;
-export type StandIn = [name: string, data: unknown];
+type StandIn = [name: string, data: unknown];
 type TextClass = CacheCodec['type'] & { from(text: string): object };
 
 const { Temporal } = globalThis as unknown as { Temporal?: Record<string, TextClass> };
@@ -52,14 +52,27 @@ export function checkedCodecs(given: Readonly<Record<string, CacheCodec>> = {}):
     const isWhole = (['type', 'encode', 'decode'] as const).every((part) => typeof codec?.[part] === 'function');
     demand(isWhole, `the codec ${name} needs a type, encode and decode, ${example}`);
   }
-  return new Map([...Object.entries(given), ...NODE_CODECS]);
+  const all = [...Object.entries(given), ...NODE_CODECS];
+  const basesOf = ({ type }: CacheCodec): number =>
+    all.filter(([, other]) => type.prototype instanceof other.type).length;
+  // The codec of a subclass comes before that of its base.
+  return new Map(all.toSorted(([, a], [, b]) => basesOf(b) - basesOf(a)));
+}
+
+/** Returns null if no codec takes this object. */
+export function standInFor(instance: object, codecs: Codecs): StandIn | null {
+  if (isPlain(instance) && (!Array.isArray(instance) || Object.getPrototypeOf(instance) === Array.prototype))
+    return null;
+  for (const [name, codec] of codecs)
+    if (instance instanceof codec.type) return [name, codec.encode(instance as never)];
+  return null;
 }
 
 /** Returns the value with stand-ins, and their list. The value itself is not changed. */
-export function withStandIns(value: unknown, instances: ReadonlyMap<object, StandIn>): [unknown, StandIn[]] {
+export function withStandIns(value: unknown, codecs: Codecs): [unknown, StandIn[]] {
   const standIns: StandIn[] = [];
   const replaced = mapped(value, (part, inner) => {
-    const [name, data] = instances.get(part) ?? [];
+    const [name, data] = standInFor(part, codecs) ?? [];
     return name === undefined ? part : standIns[standIns.push([name, inner(data)]) - 1];
   });
   return [replaced, standIns];
@@ -73,7 +86,9 @@ export function withInstances([value, list]: [unknown, StandIn[]], codecs: Codec
     const [name, data] = part as StandIn;
     const codec = codecs.get(name);
     if (codec === undefined) throw new Error(`there is no codec ${name}`);
-    return codec.decode(inner(data) as never);
+    const instance = codec.decode(inner(data) as never);
+    if (types.isPromise(instance)) throw new Error(`the codec ${name} must not be asynchronous`);
+    return instance;
   });
 }
 

@@ -11,7 +11,7 @@ import { checkedPlaceOf, warningsOf, type SharedCacheOptions } from './options';
 import { connectorTo } from './redis/connector';
 import { destinationOf, LocalDestination } from './redis/destination';
 import { newPassword, startRelay, urlOfRelay } from './redis/relay';
-import { startRelayThread } from './redis/relay-thread';
+import { environmentOfRelay, startRelayThread } from './redis/relay-thread';
 import { keepingAlive } from './remote';
 
 export interface OpenRedisOptions {
@@ -69,6 +69,7 @@ export async function openRedis(options: OpenRedisOptions): Promise<OpenedRedis>
     db: database,
     Connector: connectorTo(destination),
   };
+  const env = environmentOfRelay();
   let relay: Promise<Listener | void> | undefined;
   let thread: ReturnType<typeof startRelayThread> | undefined;
   const close = async (): Promise<void> => {
@@ -78,7 +79,16 @@ export async function openRedis(options: OpenRedisOptions): Promise<OpenedRedis>
   };
   return {
     get url() {
-      return urlOfRelay((thread ??= startRelayThread(place, password, report)).port, password, database);
+      return urlOfRelay(
+        (thread ??= startRelayThread(
+          { ...place, claimed: !isLocal && destination.isClaimed ? destination.database : undefined },
+          env,
+          password,
+          report,
+        )).port,
+        password,
+        database,
+      );
     },
     ioredis,
     bullmq: { ...ioredis },

@@ -17,6 +17,7 @@ export interface Place {
   readonly url: string | undefined;
   /** The variable that has named the URL. */
   readonly variable?: string;
+  readonly isOfTestKit?: boolean;
   readonly project: string | undefined;
   /** A private server begins empty, and follows fake timers. */
   readonly private: boolean;
@@ -53,7 +54,7 @@ export async function placeOf(given: Given): Promise<Place> {
   const sign = test === null ? hintOfTest() : 'this program runs under a test runner';
   if (sign === null) return usual;
   if (named !== null && choice === undefined) {
-    if (await isOfTestKit(named.url, given.tls)) return usual;
+    if (await isOfTestKit(named.url, given.tls)) return { ...usual, isOfTestKit: true };
     const isSpared = test?.spared === digest && process.env['NODE_ENV'] !== 'production';
     demand(isSpared, `${named.variable} names a server, but ${sign}. ${CHOICE}`);
     if (test!.isOwn && !hasWarned)

@@ -30,9 +30,10 @@ const RUNNER_VARIABLES = [
   'PLAYWRIGHT_TEST',
   'TEST_PARALLEL_INDEX',
 ];
-/** Mocha, Jasmine, AVA and Cucumber set no variable. Bun, Deno and tape run a test file as their main program. */
-const RUNNER_PROGRAM =
-  /node_modules[\\/](\.bin[\\/])?(_?mocha|jasmine|ava|@cucumber|cucumber-js)([\\/]|$)|[._](test|spec)\.[cm]?[jt]sx?$/;
+/** Mocha, Jasmine, AVA and Cucumber set no variable. */
+const RUNNER_PROGRAM = /node_modules[\\/](\.bin[\\/])?(_?mocha|jasmine|ava|@cucumber|cucumber-js)([\\/]|$)/;
+/** Bun and Deno run a test file as their main program. */
+const TEST_FILE = /[._](test|spec)\.[cm]?[jt]sx?$/;
 const TEST_PROCESS = /vitest|jest|playwright\S*\0test|\0--test|[._](test|spec)\.[cm]?[jt]sx?\0/;
 /** Each test file has globals of its own. They serve both copies of this package, if it was imported and required. */
 const OWN = Symbol.for('slotcache.test');
@@ -71,11 +72,14 @@ function runsTests(trustsImport: boolean): boolean {
   const program = Bun?.main ?? process.argv[1] ?? '';
   if (isFileOfVitestOrJest() || RUNNER_PROGRAM.test(program)) return true;
   if (typeof describe === 'function' && typeof it === 'function') return true;
+  const mode = process.env['NODE_ENV'];
+  if (TEST_FILE.test(program) && (Bun === undefined ? 'Deno' in globalThis && mode !== 'production' : mode === 'test'))
+    return true;
   if (!hasLoadedNodeTest()) return false;
   const { getTestContext } = createRequire(process.execPath)('node:test') as { getTestContext?: () => unknown };
   if ('NODE_TEST_CONTEXT' in process.env || getTestContext?.() !== undefined) return true;
   // A file of node:test that is run by itself may open its server before its first test.
-  return trustsImport && process.env['NODE_ENV'] !== 'production' && hasWord(program, 'node:test');
+  return trustsImport && mode !== 'production' && hasWord(program, 'node:test');
 }
 
 function isFileOfVitestOrJest(): boolean {

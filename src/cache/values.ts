@@ -17,7 +17,7 @@
 import { types } from 'node:util';
 import { DefaultDeserializer, deserialize, serialize } from 'node:v8';
 import { CacheError } from '../base';
-import { NODE_CODECS, withInstances, withOwnClasses, withStandIns, type Codecs, type StandIn } from './codecs';
+import { NODE_CODECS, withInstances, withOwnClasses, withStandIns, standInFor, type Codecs } from './codecs';
 import { copyOf, copyOfView, freeze, heapBytesOf, isPlain, isTree, type Json } from './objects';
 import { STAMP_LENGTH, type Tagging } from './tags';
 
@@ -47,9 +47,8 @@ export function encode(
   if (isText(value)) return Buffer.from(head('s') + value);
   const inspection = new Inspection(codecs);
   if (inspection.isJson(value)) return Buffer.from(head('j') + JSON.stringify(value));
-  const { instances } = inspection;
-  if (instances === null) return Buffer.concat([Buffer.from(head('v')), serialize(value)]);
-  return Buffer.concat([Buffer.from(head('c')), serialize(withStandIns(value, instances))]);
+  if (!inspection.hasInstances) return Buffer.concat([Buffer.from(head('v')), serialize(value)]);
+  return Buffer.concat([Buffer.from(head('c')), serialize(withStandIns(value, codecs))]);
 }
 
 /** Adds tags to the result of `encode`. */
@@ -77,8 +76,8 @@ function headOf(bytes: Buffer): readonly string[] {
 class Inspection {
   private readonly path: string[] = [];
   private seen: Set<object> | null = null;
-  /** The instances that a codec has encoded. */
-  instances: Map<object, StandIn> | null = null;
+  /** Whether a codec has taken any part. */
+  hasInstances = false;
 
   constructor(private readonly codecs: Codecs) {}
 
@@ -90,8 +89,8 @@ class Inspection {
     if (this.path.length > USUAL_DEPTH_MAX) this.seen ??= new Set();
     if (this.seen?.has(value)) return false;
     this.seen?.add(value);
+    if (this.takesInstance(value)) return false;
     if (isPlain(value)) return this.areJson(value as Json);
-    if (this.encodeInstance(value)) return false;
     if (types.isMap(value) || types.isSet(value)) this.isJson([...value]);
     else if (
       !types.isDate(value) &&
@@ -104,17 +103,13 @@ class Inspection {
   }
 
   /** Returns false if no codec takes it. */
-  private encodeInstance(value: object): boolean {
-    if (this.instances?.has(value) === true) return true;
-    for (const [name, codec] of this.codecs) {
-      if (!(value instanceof codec.type)) continue;
-      const data = codec.encode(value as never);
-      if (data instanceof codec.type) this.refuse(`an instance that the codec ${name} has not encoded`);
-      (this.instances ??= new Map()).set(value, [name, data]);
-      this.isJson(data);
-      return true;
-    }
-    return false;
+  private takesInstance(value: object): boolean {
+    const standIn = standInFor(value, this.codecs);
+    if (standIn === null) return false;
+    if (standIn[1] === value) this.refuse(`an instance that the codec ${standIn[0]} has not encoded`);
+    this.hasInstances = true;
+    this.isJson(standIn[1]);
+    return true;
   }
 
   private areJson(parts: Json): boolean {

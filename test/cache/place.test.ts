@@ -29,6 +29,7 @@ const HEAD = `import { execFileSync } from 'node:child_process'; import { Worker
 const FILES = {
   'app.mjs': APP,
   'main.mjs': `import { count } from './app.mjs'; await count();`,
+  'ab_test.mjs': `import { count } from './app.mjs'; await count();`,
   'imports.mjs': `import 'node:test'; import { count } from './app.mjs'; await count();`,
   'checks.mjs': `${HEAD} import { test } from 'node:test'; test('', async () => { await count(); ${CHILD} await once(new Worker('./main.mjs'), 'exit'); });`,
   'children.test.mjs': `${HEAD} import { test } from 'node:test'; test('', async () => { ${CHILD} ${CHILD} await count(); });`,
@@ -91,6 +92,7 @@ test('NODE_ENV=test alone keeps its data, apart from those of development', asyn
   const staging = { NODE_ENV: 'test' };
   expect([await run('main.mjs', staging), await run('main.mjs')]).toEqual(['1 1', '1 1']);
   expect(await run('main.mjs', staging)).toMatch(/^2 /);
+  expect(await run('ab_test.mjs')).toMatch(/^2 /);
   expect(await run('main.mjs', { ...staging, SLOTCACHE_PRIVATE: 'yes' })).toBe('1 1');
 });
 

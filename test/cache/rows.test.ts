@@ -62,6 +62,25 @@ test("Node's types and those with a codec come back as they were, in any contain
   );
 });
 
+test('getters and subclasses come back with their own codecs', async () => {
+  class Debt extends Money {}
+  class Lines extends Array<unknown> {}
+  const debt = { type: Debt, encode: ({ cents }: Debt) => cents, decode: (cents: bigint) => new Debt(cents) };
+  const lines = { type: Lines, encode: (all: Lines) => [...all], decode: (all: unknown[]) => Lines.from(all) };
+  await using server = await startServer();
+  await using cache = await openCache<any>({ name: 'rows', url: server.url, codecs: { money, debt, lines } });
+  const row = () => ({
+    debt: new Debt(1n),
+    lines: Lines.of(1),
+    page: Object.assign([new Money(2n)], { total: 9 }),
+    get link() {
+      return new URL('a:b');
+    },
+  });
+  await cache.set(1, row());
+  expect(await cache.get(1)).toStrictEqual({ ...row() });
+});
+
 test('each of many tags ends its value, and more are refused', async () => {
   await using server = await startServer();
   await using cache = await openCache({ name: 'rows', url: server.url });

@@ -250,10 +250,16 @@ describe('projects', () => {
     await cache.setMany(Array.from({ length: 50 }, (_, i) => [i, i]));
     await WAYS['ioredis 6'](await open(cluster.url)).set('login', 'Ada');
     await cache.clear();
+    const flushed = WAYS['ioredis 6'](await open(cluster.url));
+    await flushed.multi().flushdb().set('login', 'Ada').exec();
+    await expect(open(cluster.url, 'blog')).rejects.toThrow('SLOTCACHE_DATABASE=2');
     expect(await WAYS['ioredis 6'](await open(cluster.url)).get('login')).toBe('Ada');
 
+    await ended(new Redis(cluster.url)).flushdb();
     const keys = Array.from({ length: 50 }, (_, i) => `post:${i ** 3}`);
     cluster.seed(Object.fromEntries(keys.map((key) => [key, key])));
+    expect(await WAYS['ioredis 6'](await open(cluster.url)).get('login')).toBe('Ada');
+    await ended(new Redis(cluster.url)).del('slotcache:project');
     const warned = once(process, 'warning');
     expect(await WAYS['ioredis 6'](await open(cluster.url, 'blog')).mget(keys)).toEqual(keys);
     expect((await warned)[0].message).toContain('name an empty database in SLOTCACHE_DATABASE');

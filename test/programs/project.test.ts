@@ -61,6 +61,15 @@ test('a program gets its words, the URL and the signals, and gives its exit code
   ]);
 });
 
+test('a signal for the whole group of processes reaches the program once', async () => {
+  const counts =
+    "let n = 0; process.on('SIGINT', () => n++ || setTimeout(() => process.exit(n), 500)); setInterval(() => {}, 1000); console.log('up')";
+  const child = spawn(process.execPath, [SLOTCACHE, ...run(counts)], { env, detached: true });
+  await once(child.stdout, 'data');
+  process.kill(-child.pid!, 'SIGINT');
+  expect(await once(child, 'exit')).toEqual([1, null]);
+});
+
 test('the URL leads to the server of the environment, as openRedis in the program does', async () => {
   await using server = await startServer({ requirepass: 'secret' });
   const both = `${CLIENT} require('slotcache/cache').openRedis({ project: 'shop' }).then(async ({ ioredis }) => {

@@ -3,14 +3,15 @@
  *
  * The first project *claims* the database of its URL with one key, and any other is refused there. So the data that an application
  * has at a server stay where they are. A cluster is asked to keep a newly claimed database in one group, so that all commands
- * work as at one Redis. If the values of `openCache` are spread over it already, the project takes a free database instead.
+ * work as at one Redis. If the values of `openCache` are spread over it already, a free database *stands in*. Both
+ * databases then have a claim, so that the project finds its keys again when one of them is flushed.
  */
 import { CacheError, ignore, realClock, realTimers, sleep } from '../../base';
 import type { Client } from '../../net';
 
 const KEY = 'slotcache:project';
-/** It follows the project in the claim of a database that stands in for database 0. No project has this byte. */
-const STANDS_IN = Buffer.of(0xff);
+/** In the claims of both databases, this byte and the number of the stand-in follow the project. No project has it. */
+const STANDS_IN = 0xff;
 const SPARE_DATABASES = Array.from({ length: 15 }, (_, i) => i + 1);
 const KEY_OF_CACHE = /^\{(?:[^/:]+\/)?[\w.-]{1,64}:/;
 const SCAN_COUNT = 1000;
@@ -20,7 +21,7 @@ const WHOLE = { pollMs: 50, msMax: 8000 };
 
 export interface Claim {
   readonly database: number;
-  /** Makes the claim again, in case its key was flushed or evicted. The client must have selected the database. */
+  /** Makes the claim again, in case its key was flushed or evicted. */
   renew(client: Client): Promise<void>;
 }
 
@@ -37,34 +38,48 @@ export interface Claimant {
 export async function claimDatabase(client: Client, claimant: Claimant): Promise<Claim> {
   const { database, mayMove, project, user } = claimant;
   const own = Buffer.from(project);
-  const standIn = Buffer.concat([own, STANDS_IN]);
   // A user whose keys are limited shares its database with other teams, and usually has the keys that begin with its name.
   const key = (await readClaim(client, KEY)) === undefined ? `${user}:${KEY}` : KEY;
   const owner = await readClaim(client, key);
   if (owner === undefined) return { database, renew: () => Promise.resolve() };
-  const claimOf = (number: number, value: Buffer): Claim => ({
-    database: number,
-    renew: async (later) => refuseOther(await take(later, key, value), own, number),
-  });
-  if (key === KEY && owner?.equals(own) !== true) {
+  let value: Buffer = own;
+  let obstacle: string | null = null;
+  if (key === KEY && owner === null) {
     const spares = mayMove ? await readSpares(client, database) : [];
-    const former = spares.find((spare) => spare.owner?.equals(standIn));
-    if (former !== undefined) return claimOf(former.database, standIn);
-    const obstacle = owner === null ? await whyNotWhole(client) : null;
-    const free = spares.filter(({ isEmpty }) => isEmpty);
-    if (obstacle === 'spread' && free.length > 0 && (await hasOnlyCaches(client))) {
-      for (const spare of free) {
-        await client.command('SELECT', spare.database);
-        if ((await whyNotWhole(client)) === null && (await take(client, key, standIn))?.equals(standIn))
-          return claimOf(spare.database, standIn);
-      }
-      await client.command('SELECT', database);
-    }
-    if (obstacle !== null) claimant.warn(adviceOn(database, obstacle));
+    const former = spares.find((spare) => spare.owner?.equals(standInOf(own, spare.database)));
+    obstacle = former === undefined ? await whyNotWhole(client) : null;
+    const free = spares.filter(({ isEmpty }) => isEmpty).map((spare) => spare.database);
+    const mayStandIn = obstacle === 'spread' && free.length > 0 && (await hasOnlyCaches(client));
+    value = former?.owner ?? (mayStandIn ? await takeSpare(client, own, free) : null) ?? own;
   }
-  const claim = claimOf(database, own);
-  await claim.renew(client);
-  return claim;
+  if (value !== own || obstacle === 'spread') await client.command('SELECT', database);
+  // Another program of the project may have been quicker.
+  value = (await take(client, key, value)) ?? value;
+  refuseOther(value, own, database);
+  const chosen = value.includes(STANDS_IN) ? Number(String(value.subarray(own.length + 1))) : database;
+  if (obstacle !== null && chosen === database) claimant.warn(adviceOn(database, obstacle));
+  const renew = async (later: Client): Promise<void> => {
+    for (const number of new Set([database, chosen])) {
+      if (chosen !== database) await later.command('SELECT', number);
+      refuseOther(await take(later, key, value), own, number);
+    }
+  };
+  await renew(client);
+  return { database: chosen, renew };
+}
+
+function standInOf(project: Buffer, database: number): Buffer {
+  return Buffer.concat([project, Buffer.of(STANDS_IN), Buffer.from(String(database))]);
+}
+
+/** Resolves with the claim that it has made, or with null. */
+async function takeSpare(client: Client, project: Buffer, free: readonly number[]): Promise<Buffer | null> {
+  for (const database of free) {
+    const value = standInOf(project, database);
+    await client.command('SELECT', database);
+    if ((await whyNotWhole(client)) === null && (await take(client, KEY, value))?.equals(value)) return value;
+  }
+  return null;
 }
 
 /** Resolves with undefined if the server does not tell this user. */
@@ -84,22 +99,25 @@ async function take(client: Client, key: string, value: Buffer): Promise<Buffer 
 }
 
 function refuseOther(owner: Buffer | null, own: Buffer, database: number): void {
-  const name = owner?.at(-1) === STANDS_IN[0] ? owner.subarray(0, -1) : owner;
+  const name = owner?.includes(STANDS_IN) === true ? owner.subarray(0, owner.indexOf(STANDS_IN)) : owner;
   if (name === null || name.equals(own)) return;
+  const next = owner!.includes(STANDS_IN)
+    ? Math.max(database, Number(String(owner!.subarray(name.length + 1))))
+    : database;
   const [other, project] = [name, own].map((each) => JSON.stringify(String(each)));
   throw new CacheError(
     'BAD_SETTING',
-    `database ${database} of this server belongs to the project ${other}. Give ${project} another one, as with SLOTCACHE_DATABASE=${database + 1}. ` +
+    `database ${database} of this server belongs to the project ${other}. Give ${project} another one, as with SLOTCACHE_DATABASE=${next + 1}. ` +
       `Programs that share their keys must give the same project. After a project has got a new name, delete the key ${KEY}`,
   );
 }
 
-/** A server without these databases answers each question from the one that was selected, so a failed SELECT is looked for. */
+/** A server without these databases answers each question from the one that was selected, so a failed SELECT is looked for. A claim that is made meanwhile must show, so it is read last. */
 async function readSpares(client: Client, selected: number) {
-  const questions = SPARE_DATABASES.flatMap((database) => [['SELECT', database], ['GET', KEY], ['DBSIZE']]);
+  const questions = SPARE_DATABASES.flatMap((database) => [['SELECT', database], ['DBSIZE'], ['GET', KEY]]);
   const replies = await client.pipeline([...questions, ['SELECT', selected]]);
   return SPARE_DATABASES.flatMap((database, i) => {
-    const [selection, owner, size] = replies.slice(3 * i, 3 * i + 3);
+    const [selection, size, owner] = replies.slice(3 * i, 3 * i + 3);
     if (selection instanceof CacheError) return [];
     return { database, owner: Buffer.isBuffer(owner) ? owner : null, isEmpty: size === 0 };
   });

@@ -3,7 +3,7 @@
  * master, and logs it in.
  */
 import type { Socket } from 'node:net';
-import { CacheError, demand, realTimers, sleep } from '../../base';
+import { CacheError, demand, pause, realTimers, sleep, testBeds } from '../../base';
 import { addressText, systemNetwork, type Client, type Network } from '../../net';
 import { connectTo, type ServerUrl } from '../../parts/external/connect';
 import { LocalServer } from '../local-server';
@@ -29,6 +29,8 @@ export interface Destination {
 /** It can be sent to another thread. */
 export interface DestinationOptions extends Place {
   readonly tls?: SharedCacheOptions['tls'];
+  /** The database that another thread has claimed for the project. */
+  readonly claimed?: number | undefined;
 }
 
 /** Without this limit, a client waits for minutes for a machine that has lost its power or its network. */
@@ -36,7 +38,9 @@ const CONNECT_MS = 1000;
 /** A server that has no Sentinels is waited for, because it may be running a script. */
 const GREETING_MS_MAX = 10_000;
 const CLAIM_MS_MAX = 30_000;
-const RENEW_CLAIM_MS = 30_000;
+const RENEW_CLAIM_MS = 5000;
+/** With these replies, a server says that it will serve later. */
+const NOT_NOW = /^(BUSY|LOADING|CLUSTERDOWN|MASTERDOWN|TRYAGAIN) /;
 const LOADING_POLL_MS = 50;
 const RESTART_MS = 1000;
 
@@ -52,10 +56,13 @@ export class LocalDestination implements Destination {
   readonly local: LocalServer;
   private readonly report = warningsOf('Redis cannot be reached');
   private socket: Socket | null = null;
+  private readonly watch: Watch;
   private isClosed = false;
 
   constructor(place: Place) {
     this.local = new LocalServer({ ...place, name: null });
+    const { server } = this.local;
+    this.watch = new Watch({ address: server.address, logIn: (network) => connectTo(server, {}, network) });
   }
 
   open(): Promise<void> {
@@ -67,7 +74,7 @@ export class LocalDestination implements Destination {
   }
 
   connect(passage: Passage): Promise<void> {
-    return this.local.reach(() => passage.dial((network) => this.greet(network)));
+    return this.local.reach(() => passage.dial((network) => this.greet(network), this.watch));
   }
 
   close(): void {
@@ -87,7 +94,8 @@ export class LocalDestination implements Destination {
   private async greet(network: Network): Promise<Client> {
     const client = await connectTo(this.local.server, {}, network);
     const ping = () =>
-      client.pipeline([['PING']]).catch((cause: Error) => {
+      withinAwake(GREETING_MS_MAX, 'the local server', client.pipeline([['PING']])).catch((cause: CacheError) => {
+        if (cause.code === 'TIMEOUT') throw cause;
         throw new CacheError('CONNECT_FAILED', `the local server does not answer: ${cause.message}`, { cause });
       });
     while (/LOADING/.test(String(await ping()))) await sleep(realTimers, LOADING_POLL_MS);
@@ -98,12 +106,14 @@ export class LocalDestination implements Destination {
 export class RemoteDestination implements Destination {
   readonly remote: Remote;
   database: number;
+  isClaimed = false;
   private readonly report = warningsOf('Redis cannot be reached');
   /** Whether the environment has named the database. */
   private readonly isDatabaseNamed: boolean;
   private readonly watches = new Map<string, Watch>();
   private claiming: Promise<void> | null = null;
-  private stopRenewing: (() => void) | null = null;
+  /** The connection that renews the claim. */
+  private keeper: Socket | null = null;
   private isClosed = false;
 
   constructor(
@@ -119,7 +129,8 @@ export class RemoteDestination implements Destination {
       `${options.variable} names database ${database}, but SLOTCACHE_DATABASE is ${named}. Remove one of them`,
     );
     this.isDatabaseNamed = named !== '' || database !== 0;
-    this.database = database || Number(named);
+    this.database = options.claimed ?? (database || Number(named));
+    if (options.claimed !== undefined) this.claiming = Promise.resolve();
     demand(
       options.variable !== 'REDIS_URL' || !LocalServer.hasDataOf(options.project),
       `REDIS_URL names a server, but the project '${options.project}' has data at a local one. ` +
@@ -141,8 +152,8 @@ export class RemoteDestination implements Destination {
     await this.claim();
     await this.remote.reach(() => {
       const { server } = this;
-      const watch = this.watches.getOrInsertComputed(addressText(server.address), () => new Watch(this.remote, server));
-      return passage.dial((network) => this.greet(server, network), watch.add.bind(watch));
+      const watch = this.watches.getOrInsertComputed(addressText(server.address), () => this.watchOf(server));
+      return passage.dial((network) => this.greet(server, network), watch);
     });
   }
 
@@ -154,11 +165,20 @@ export class RemoteDestination implements Destination {
 
   close(): void {
     this.isClosed = true;
-    this.stopRenewing?.();
+    this.keeper?.destroy();
   }
 
   private get server(): ServerUrl {
     return { ...this.remote.server, database: this.database };
+  }
+
+  private watchOf(server: ServerUrl): Watch {
+    const { remote } = this;
+    return new Watch({
+      address: server.address,
+      logIn: (network) => remote.logIn({ ...server, database: 0 }, network),
+      ...(remote.masterName !== null && { findMaster: () => remote.findMaster() }),
+    });
   }
 
   /** Sentinels may still name a master that has just become a replica. */
@@ -171,7 +191,11 @@ export class RemoteDestination implements Destination {
         throw new CacheError('CONNECT_FAILED', 'the master has become a replica');
       return client;
     });
-    return withinAwake(hasSentinels ? CONNECT_MS : GREETING_MS_MAX, addressText(server.address), greeted);
+    return withinAwake(hasSentinels ? CONNECT_MS : GREETING_MS_MAX, addressText(server.address), greeted).catch(
+      (cause: Error) => {
+        throw NOT_NOW.test(cause.message) ? new CacheError('CONNECT_FAILED', cause.message, { cause }) : cause;
+      },
+    );
   }
 
   /** No client is connected before the project has its database. */
@@ -194,13 +218,29 @@ export class RemoteDestination implements Destination {
     const { database, user } = this.server;
     const claim = await claimDatabase(client, { project, user, database, mayMove: !this.isDatabaseNamed, warn });
     this.database = claim.database;
-    if (!this.isClosed) this.stopRenewing ??= realTimers.every(RENEW_CLAIM_MS, () => this.renew(claim));
+    this.isClaimed = true;
+    // A test expects its server to stay empty after a flush.
+    if (this.options.isOfTestKit !== true && !testBeds().has(this.remote.sentinels[0].port)) void this.keep(claim);
   }
 
-  private renew(claim: Claim): void {
-    this.remote
-      .reach(() => this.visit((client) => claim.renew(client)))
-      .catch((error: CacheError) => isOutage(error) || process.emitWarning(error.message, 'SlotcacheWarning'));
+  /** Renews the claim until this is closed, so that no other project takes the database after a flush. */
+  private async keep(claim: Claim): Promise<void> {
+    const warn = warningsOf('Another project uses the same keys');
+    const network = quietNetwork((socket) => {
+      this.keeper?.destroy();
+      this.keeper = socket;
+    });
+    let client: Client | null = null;
+    for (await pause(realTimers, RENEW_CLAIM_MS); !this.isClosed; await pause(realTimers, RENEW_CLAIM_MS)) {
+      try {
+        client ??= await this.remote.reach(() => this.greet(this.server, network));
+        await withinAwake(GREETING_MS_MAX, '', claim.renew(client));
+      } catch (error) {
+        if ((error as CacheError).code === 'BAD_SETTING') warn(error as Error);
+        else client = null;
+      }
+    }
+    this.keeper?.destroy();
   }
 
   private async visit(work: (client: Client) => Promise<void>): Promise<void> {

@@ -6,7 +6,7 @@ import type { Socket } from 'node:net';
 import { CacheError } from '../../base';
 import { systemNetwork, type Client, type Connection, type ConnectionHandler, type Network } from '../../net';
 import { Tally, type Deliver } from './tally';
-import type { Watched } from './watch';
+import type { Watch, Watched } from './watch';
 
 /** The client's side. */
 export interface PassageEvents {
@@ -44,7 +44,7 @@ export class Passage implements ConnectionHandler, Watched {
   }
 
   /** Opens a connection for `greet`, which may log in, and takes it over when that resolves. A failed attempt can be repeated. */
-  async dial(greet: (network: Network) => Promise<Client>, watch?: (passage: Passage) => () => void): Promise<void> {
+  async dial(greet: (network: Network) => Promise<Client>, watch: Watch): Promise<void> {
     if (this.isEnded) throw new CacheError('BAD_SETTING', 'the client has left');
     let opened: Connection | null = null;
     let isClosed = false;
@@ -70,7 +70,7 @@ export class Passage implements ConnectionHandler, Watched {
     }
     this.greeter = null;
     this.connection = opened;
-    this.unwatch = watch?.(this) ?? null;
+    this.unwatch = watch.add(this);
   }
 
   received(buffer: Uint8Array, start: number, end: number): void {

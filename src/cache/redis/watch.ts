@@ -8,9 +8,8 @@
 import { readFile } from 'node:fs/promises';
 import type { Socket } from 'node:net';
 import { ignore, pause, realTimers, type CacheError } from '../../base';
-import { addressText, isLoopback, type Client } from '../../net';
-import type { ServerUrl } from '../../parts/external/connect';
-import { quietNetwork, withinAwake, type Remote } from '../remote';
+import { addressText, isLoopback, type Address, type Client, type Network } from '../../net';
+import { quietNetwork, withinAwake } from '../remote';
 
 /** One connection of an application. */
 export interface Watched {
@@ -20,6 +19,14 @@ export interface Watched {
   /** The number of writes so far, or 0 while no reply is awaited. */
   readonly awaitedWrites: number;
   lose(reason: string): void;
+}
+
+export interface WatchedServer {
+  readonly address: Address;
+  /** It needs no time limit. */
+  logIn(network: Network): Promise<Client>;
+  /** Asks the Sentinels, if there are any. */
+  readonly findMaster?: () => Promise<Address | null>;
 }
 
 const CHECK_MS = 400;
@@ -39,10 +46,7 @@ export class Watch {
   private stage: 'looking up' | 'connecting' | 'connected' = 'looking up';
   private isRunning = false;
 
-  constructor(
-    private readonly remote: Remote,
-    private readonly server: ServerUrl,
-  ) {}
+  constructor(private readonly server: WatchedServer) {}
 
   /** Returns the function that ends the watch of this connection. */
   add(connection: Watched): () => void {
@@ -80,7 +84,7 @@ export class Watch {
   }
 
   private async ping(): Promise<'alive' | 'mute' | 'silent'> {
-    this.client ??= this.remote.logIn({ ...this.server, database: 0 }, quietNetwork(this.follow));
+    this.client ??= this.server.logIn(quietNetwork(this.follow));
     const answer = this.client.then((client) => client.pipeline([['PING']]));
     const error = await withinAwake(PING_MS_MAX, '', answer).then(ignore, (failure: CacheError) => failure);
     if (error === undefined) return 'alive';
@@ -105,7 +109,7 @@ export class Watch {
   }
 
   private async isReplaced(): Promise<boolean> {
-    const master = this.remote.masterName === null ? null : await this.remote.findMaster().catch(() => null);
+    const master = (await this.server.findMaster?.().catch(ignore)) ?? null;
     return master !== null && addressText(master) !== addressText(this.server.address);
   }
 
@@ -114,8 +118,8 @@ export class Watch {
    * find the silence then, but only while all that was sent is acknowledged. For the other case, Linux is asked.
    */
   private async findStuck(): Promise<void> {
-    const { host, port } = this.server.address;
-    if (this.remote.masterName !== null || isLoopback(host)) return;
+    const { address, findMaster } = this.server;
+    if (findMaster !== undefined || 'path' in address || isLoopback(address.host)) return;
     const doubtful = [...this.watched].filter(
       ([{ awaitedWrites }, last]) => last.quietChecks > 2 && awaitedWrites > last.writes,
     );
@@ -127,7 +131,7 @@ export class Watch {
     const rows = Array.from(tables.join('').matchAll(SOCKET_ROW), (row) =>
       row.slice(1).map((digits) => parseInt(digits, 16)),
     );
-    const byPort = new Map(rows.filter((row) => row[1] === port).map((row) => [row[0], row]));
+    const byPort = new Map(rows.filter((row) => row[1] === address.port).map((row) => [row[0], row]));
     for (const [i, [connection, last]] of doubtful.entries()) {
       const [, , unacknowledged, retransmissions] = byPort.get(connection.localPort) ?? [0, 0, 0, 0];
       if (unacknowledged === 0) last.writes = writes[i];

@@ -5,9 +5,7 @@
  */
 import { spawn } from 'node:child_process';
 import { constants } from 'node:os';
-import { isatty } from 'node:tty';
 import { parseArgs } from 'node:util';
-import { systemFile } from '../../../base';
 import { checkedPlaceOf } from '../../../cache/options';
 import { destinationOf } from '../../../cache/redis/destination';
 import { newPassword, startRelay, urlOfRelay } from '../../../cache/redis/relay';
@@ -38,8 +36,8 @@ const OPTIONS = {
   help: { type: 'boolean', short: 'h' },
 } as const;
 const SIGNALS = ['SIGHUP', 'SIGINT', 'SIGQUIT', 'SIGTERM', 'SIGUSR1', 'SIGUSR2', 'SIGWINCH'] as const;
-/** A terminal sends these to the program itself. Many take a second one for an order to stop at once. */
-const OF_TERMINAL: readonly string[] = ['SIGINT', 'SIGQUIT', 'SIGWINCH'];
+/** A signal for all processes has reached the witness after this time. */
+const WITNESS_MS = 50;
 /** These are the codes of a shell, and of `env`. */
 const EXIT = { usage: 2, failed: 125, notRunnable: 126, notFound: 127, bySignal: 128 };
 const REPORT_EVERY_MS = 10_000;
@@ -51,7 +49,7 @@ export async function runWithUrl(args: readonly string[]): Promise<void> {
   for (const signal of SIGNALS) process.on(signal, () => onSignal(signal));
   const variables = await serve(values).catch((error: Error) => fail(EXIT.failed, error.message));
   const child = spawn(command[0], command.slice(1), { stdio: 'inherit', env: { ...process.env, ...variables } });
-  onSignal = (signal) => (OF_TERMINAL.includes(signal) && isInForeground()) || child.kill(signal);
+  onSignal = unlessForAll((signal) => child.kill(signal));
   child.on('error', ({ code, message }: NodeJS.ErrnoException) =>
     code === 'ENOENT' ? fail(EXIT.notFound, `${command[0]}: no such program`) : fail(EXIT.notRunnable, message),
   );
@@ -95,12 +93,20 @@ async function serve({ project, ...flags }: ReturnType<typeof parse>['values']) 
   return { REDIS_URL: url, ...(own !== undefined && { SLOTCACHE_URL: own }) };
 }
 
-/** Without /proc, any process with a terminal counts. */
-function isInForeground(): boolean {
-  const [, , group, , , foreground] = systemFile('/proc/self/stat')
-    .replace(/^.*\) /s, '')
-    .split(' ');
-  return group === undefined ? isatty(0) : group === foreground;
+/**
+ * A terminal and systemd send a signal to all processes, and many programs take a second one for an order to stop at once. Node
+ * does not tell who has sent a signal. So an idle process is the witness: if the signal has ended it, the program has got it too.
+ */
+function unlessForAll(pass: (signal: NodeJS.Signals) => void): (signal: NodeJS.Signals) => void {
+  const start = () => spawn('cat', { stdio: ['pipe', 'ignore', 'ignore'] }).on('error', () => undefined);
+  let witness = start();
+  return (signal) => {
+    const asked = witness;
+    setTimeout(() => {
+      if (asked.signalCode !== signal) pass(signal);
+      if (witness.signalCode !== null) witness = start();
+    }, WITNESS_MS);
+  };
 }
 
 /** systemd counts an end by SIGTERM as clean, but not the exit code that stands for it. */
