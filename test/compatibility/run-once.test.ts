@@ -244,6 +244,25 @@ describe('projects', () => {
     expect(await WAYS['ioredis 6 at the URL'](twin).rename('a', 'b')).toBe('OK');
   });
 
+  test('the database is made whole under the direct name too', async () => {
+    await using cluster = await startCluster({ groups: 1, configs: 1, replicas: 0, directClients: true });
+    const [{ host, port }] = cluster.sentinelOptions().sentinels;
+    const redis = await open(`redis+sentinel://${host}:${port}/mymaster-direct`);
+    expect(redis.ioredis.port).not.toBe(cluster.port);
+    expect(await cluster.control('DATABASES', 'LIST')).toMatchObject([{ database: 0, mode: 'whole' }]);
+  });
+
+  test('a new project waits for the end of a move, and is whole then', async () => {
+    await using cluster = await startCluster({ groups: 2, configs: 1, replicas: 0 });
+    await cluster.control('MOVE', 'PAUSE');
+    await cluster.control('SLOTS', 'MOVE', '0-9', 2);
+    const client = WAYS['ioredis 6'](await open(cluster.url));
+    const written = client.mset('a', 1, 'b', 2);
+    await cluster.control('MOVE', 'RESUME');
+    expect([await written, await client.rename('a', 'b')]).toEqual(['OK', 'OK']);
+    expect(await cluster.control('DATABASES', 'LIST')).toMatchObject([{ database: 0, mode: 'whole' }]);
+  });
+
   test('a project finds the database that stands in, and keys that are spread stay where they are', async () => {
     await using cluster = await startCluster({ groups: 2, configs: 1, replicas: 0 });
     await using cache = await openCache({ project: 'shop', name: 'prices', url: cluster.url });

@@ -48,6 +48,9 @@ export async function claimDatabase(client: Client, claimant: Claimant): Promise
     const spares = mayMove ? await readSpares(client, database) : [];
     const former = spares.find((spare) => spare.owner?.equals(standInOf(own, spare.database)));
     obstacle = former === undefined ? await whyNotWhole(client) : null;
+    // The first keys of a new project would be spread for good, so it waits.
+    if (obstacle === 'moving' && (await hasOnlyCaches(client)))
+      throw new CacheError('CONNECT_FAILED', 'a new project gets its database when the cluster has moved its slots');
     const free = spares.filter(({ isEmpty }) => isEmpty).map((spare) => spare.database);
     const mayStandIn = obstacle === 'spread' && free.length > 0 && (await hasOnlyCaches(client));
     value = former?.owner ?? (mayStandIn ? await takeSpare(client, own, free) : null) ?? own;
@@ -147,7 +150,7 @@ async function hasOnlyCaches(client: Client): Promise<boolean> {
 
 function adviceOn(database: number, obstacle: string): string {
   const effect = `Database ${database} is not kept in one group, so commands and scripts with keys of several slots may fail`;
-  return obstacle === 'spread'
+  return obstacle === 'spread' || obstacle === 'moving'
     ? `${effect}: it has keys in several groups. If they are not this application's, name an empty database in SLOTCACHE_DATABASE`
     : `${effect}: ${obstacle}`;
 }

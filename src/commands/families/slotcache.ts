@@ -356,7 +356,7 @@ export const SLOTCACHE_COMMANDS = {
     keys: 'rw update',
     categories: 'write',
     reply: 'any',
-    does: 'Asks a cluster to keep the selected database in one group, as openRedis does with the key of its project. It replies OK, changing until that is decided, spread if the keys are in several groups, or another obstacle.',
+    does: 'Asks a cluster to keep the selected database in one group, as openRedis does with the key of its project. It replies OK, changing until that is decided, moving while slots move, spread if the keys are in several groups, or another obstacle.',
     since: '7.2.0',
     notInRedis: true,
     cost: 'O(1)',

@@ -16,7 +16,7 @@ export class WholeRequests {
   /** @param ask returns false if it has dropped the request */
   constructor(private readonly ask: (words: Words, answered: ReplyHandler) => boolean) {}
 
-  /** Returns `OK`, `changing`, `spread` if the keys are in several groups, or another obstacle. */
+  /** Returns `OK`, `changing`, `moving` while slots move, `spread` if the keys are in several groups, or another obstacle. */
   stateOf(view: ClusterView, database: number): string {
     const { answers } = this;
     const entry = view.databases.entryOf(database);
@@ -27,6 +27,7 @@ export class WholeRequests {
     if (entry?.change !== undefined || isUnderWay) return 'changing';
     answers.delete(database);
     if (isSettled || entry?.mode === 'whole') return 'OK';
+    if (view.moves.length + view.leftovers.length > 0 || String(answer).startsWith('slots are moving')) return 'moving';
     if (answer !== undefined) return typeof answer === 'string' ? answer : 'spread';
     const isSent = this.ask(['DATABASES', 'KEEP', database], (reply) => {
       if (!(reply instanceof CacheError)) answers.set(database, Number(reply));

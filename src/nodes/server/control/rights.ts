@@ -23,7 +23,7 @@ import type { Session } from '../session';
 const HARMLESS = /^(?:CLIENT (?:KILL|LIST|NO-EVICT)|MODULE LIST|MONITOR|SLOWLOG (?:GET|LEN))$/;
 const ADMINISTERS = commands.all.map(
   ({ flags, name }) =>
-    /^(?:SLOTCACHE(?! CACHE$)|MIGRATE)\b/.test(name) || ((flags & FLAG_ADMIN) !== 0 && !HARMLESS.test(name)),
+    /^(?:SLOTCACHE(?! (?:CACHE|WHOLE)$)|MIGRATE)\b/.test(name) || ((flags & FLAG_ADMIN) !== 0 && !HARMLESS.test(name)),
 );
 const NAME_BYTES_MAX = 100;
 const EVENTS = 'notify-keyspace-events';
