@@ -6,7 +6,8 @@ export function serversIn(folder: string): number[] {
     .map(Number)
     .filter((pid) => {
       try {
-        return readFileSync(`/proc/${pid}/cmdline`, 'latin1').includes(`--dir\0${folder}/`);
+        const line = readFileSync(`/proc/${pid}/cmdline`, 'latin1');
+        return line.includes('/cache/server.js\0') && line.includes(`--dir\0${folder}/`);
       } catch {
         return false;
       }

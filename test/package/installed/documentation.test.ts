@@ -40,7 +40,7 @@ cache-config daemon.conf --id 4 --port 6394 --dir 4 --join yes
 slotcache configs add 4 127.0.0.1:16394 127.0.0.1:6394
 slotcache configs remove 3
 ls {1,7001,proxy}/{log,pid}`;
-const INLINE_VERBS = inlineCode(/^(cachectl|slotcache) (?!node|--)/);
+const INLINE_VERBS = inlineCode(/^(cachectl|slotcache) (?!node|run|stop|upload|--)/);
 /** These have placeholders, or need a cluster in a special state. So they are only compared with the help. */
 const NOT_RUNNABLE =
   / [A-Z]{4}| \/var\/| (create|set|restore|recover|trace|--flush)$|^\w+ (url|backups(?! create)|machines \w|clusters [bs]|(common|settings) unset|databases \w|dualwrite (?!show))/;

@@ -12,7 +12,7 @@
  * config servers refuse to remove a master or an owner of slots, so a round that acts on old facts does no harm.
  */
 import { groupBy, SECOND_MS, sum } from '../../../base';
-import type { MoveListReply, RebalancePlanReply, ShapeReply } from '../../../nodes/config';
+import type { DatabaseListRow, MoveListReply, RebalancePlanReply, ShapeReply } from '../../../nodes/config';
 import { isRefusal, Refusal } from '../../../operations/control/refusal';
 import type { ChangeRequest } from '../../../operations/control/requests';
 import { refuseStrays } from '../../../operations/control/strays';
@@ -214,7 +214,11 @@ export class Reshaping {
     const [before, after] = [layout, wanted].map((shape) => capacityOf(layout, shape));
     const [room, laterRoom] = [before / layout.groups, after / wanted.groups];
     if (wanted.groups > layout.groups && laterRoom < room && this.goal.mayShrinkRoom !== true)
-      refuseLessRoom(view, `from ${bytesText(room)} to ${bytesText(laterRoom)}`);
+      refuseLessRoom(
+        view,
+        await this.context.control.read('DATABASES LIST'),
+        `from ${bytesText(room)} to ${bytesText(laterRoom)}`,
+      );
     const change = `; the capacity ${before === 0 ? 'becomes' : `goes from ${bytesText(before)} to`} ${bytesText(after)}`;
     if (after >= before || wanted.groups <= layout.groups) return change;
     return `${change}, because more data nodes share the same machines. For more room, add machines or raise --memory-limit`;
@@ -349,9 +353,9 @@ export class Reshaping {
   }
 }
 
-/** A whole database lives in one group, and more groups on the same machines are each smaller. */
-function refuseLessRoom(view: ClusterView, change: string): void {
-  const database = view.databases.entries.find(({ mode }) => mode === 'whole')?.database;
+/** A whole database lives in one group, and more groups on the same machines are each smaller. An empty one loses nothing. */
+function refuseLessRoom(view: ClusterView, rows: readonly DatabaseListRow[], change: string): void {
+  const database = rows.find(({ keys, mode }) => mode === 'whole' && keys !== 0)?.database;
   if (database === undefined) return;
   const spreading =
     view.soleOwner === null
