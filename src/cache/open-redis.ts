@@ -9,7 +9,8 @@ import { ASYNC_DISPOSE, checkOptions } from '../base';
 import type { Listener } from '../net';
 import { checkedPlaceOf, warningsOf, type SharedCacheOptions } from './options';
 import { connectorTo } from './redis/connector';
-import { destinationOf, LocalDestination } from './redis/destination';
+import { destinationOf } from './redis/destination';
+import { LocalDestination } from './redis/local-destination';
 import { newPassword, startRelay, urlOfRelay } from './redis/relay';
 import { environmentOfRelay, startRelayThread } from './redis/relay-thread';
 import { keepingAlive } from './remote';
@@ -79,16 +80,9 @@ export async function openRedis(options: OpenRedisOptions): Promise<OpenedRedis>
   };
   return {
     get url() {
-      return urlOfRelay(
-        (thread ??= startRelayThread(
-          { ...place, claimed: !isLocal && destination.isClaimed ? destination.database : undefined },
-          env,
-          password,
-          report,
-        )).port,
-        password,
-        database,
-      );
+      const claimed = !isLocal && destination.isClaimed ? destination.database : undefined;
+      thread ??= startRelayThread({ ...place, claimed }, env, password, report);
+      return urlOfRelay(thread.port, password, database);
     },
     ioredis,
     bullmq: { ...ioredis },

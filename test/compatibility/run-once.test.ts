@@ -275,7 +275,7 @@ describe('projects', () => {
     expect(await WAYS['ioredis 6'](await open(cluster.url)).get('login')).toBe('Ada');
 
     await ended(new Redis(cluster.url)).flushdb();
-    const keys = Array.from({ length: 50 }, (_, i) => `post:${i ** 3}`);
+    const keys = Array.from({ length: 50 }, (_, i) => `{post:${i ** 3}}`);
     cluster.seed(Object.fromEntries(keys.map((key) => [key, key])));
     expect(await WAYS['ioredis 6'](await open(cluster.url)).get('login')).toBe('Ada');
     await ended(new Redis(cluster.url)).del('slotcache:project');

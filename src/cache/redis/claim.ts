@@ -13,7 +13,8 @@ const KEY = 'slotcache:project';
 /** In the claims of both databases, this byte and the number of the stand-in follow the project. No project has it. */
 const STANDS_IN = 0xff;
 const SPARE_DATABASES = Array.from({ length: 15 }, (_, i) => i + 1);
-const KEY_OF_CACHE = /^\{(?:[^/:]+\/)?[\w.-]{1,64}:/;
+/** Only the cache of a project counts. Without one, its keys look like those of an application with hash tags, such as `{user:1}`. */
+const KEY_OF_CACHE = /^\{[^/:]+\/[\w.-]{1,64}:.*(\}$|slotcache-)/s;
 const SCAN_COUNT = 1000;
 /** A search for keys of applications ends after this time, as if it had found one. */
 const SCAN_MS_MAX = 5000;
@@ -115,7 +116,7 @@ function refuseOther(owner: Buffer | null, own: Buffer, database: number): void 
   );
 }
 
-/** A server without these databases answers each question from the one that was selected, so a failed SELECT is looked for. A claim that is made meanwhile must show, so it is read last. */
+/** The claim of a database is read after its size, so that one which another program makes meanwhile is not taken for foreign keys. */
 async function readSpares(client: Client, selected: number) {
   const questions = SPARE_DATABASES.flatMap((database) => [['SELECT', database], ['DBSIZE'], ['GET', KEY]]);
   const replies = await client.pipeline([...questions, ['SELECT', selected]]);

@@ -87,7 +87,8 @@ const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/cache/link.ts': 'asks which system this is',
   'src/cache/place.ts': 'reads the variables that name a server',
   'src/cache/test-runner.ts': 'recognises a test runner',
-  'src/cache/redis/destination.ts': 'reads the variable that names a database, and emits a warning of the process',
+  'src/cache/redis/remote-destination.ts':
+    'reads the variable that names a database, and emits a warning of the process',
   'src/cache/redis/command-sender.ts': 'sends its last commands when the process ends',
   'src/cache/redis/connector.ts': 'has the methods of a socket',
   'src/cache/redis/relay-thread.ts': 'gives the environment to a thread',

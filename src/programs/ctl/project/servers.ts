@@ -7,7 +7,7 @@ import { realTimers, shownWord, sleep, systemFile } from '../../../base';
 import { LocalFolder, rootOf } from '../../../cache/local-folder';
 import { NAME_FILE } from '../../../cache/local-server';
 import { checkProject } from '../../../cache/options';
-import { LocalDestination } from '../../../cache/redis/destination';
+import { LocalDestination } from '../../../cache/redis/local-destination';
 import { keepingAlive } from '../../../cache/remote';
 import type { Client } from '../../../net';
 import { logIn } from '../../../operations/login';

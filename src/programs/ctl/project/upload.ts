@@ -5,7 +5,7 @@
  */
 import { realTimers } from '../../../base';
 import { checkedPlaceOf } from '../../../cache/options';
-import { RemoteDestination } from '../../../cache/redis/destination';
+import { RemoteDestination } from '../../../cache/redis/remote-destination';
 import { keepingAlive } from '../../../cache/remote';
 import type { Client } from '../../../net';
 import { logIn } from '../../../operations/login';
@@ -32,7 +32,12 @@ export async function upload(context: LocalContext, options: VerbOptions): Promi
     { protocol: 2, binary: true },
   );
   await refuseUnlessReady(source);
-  const destination = new RemoteDestination(place.url, { ...place, tls: tlsOptionsOf(context.login) });
+  // An application would be refused at REDIS_URL because of its local data, but here they are meant to go there.
+  const destination = new RemoteDestination(place.url, {
+    ...place,
+    variable: 'the URL',
+    tls: tlsOptionsOf(context.login),
+  });
   const copied = await keepingAlive(
     destination.use(async (target) => {
       if (options.replace !== true) await refuseCommonKeys(source, target);
