@@ -61,6 +61,21 @@ export class Remote {
     return (this.asking ??= this.askAll().finally(() => realTimers.after(ASK_AGAIN_MS, () => (this.asking = null))));
   }
 
+  /** The next connection asks the Sentinels anew. */
+  forgetMaster(): void {
+    this.asking = null;
+  }
+
+  /** It has no login, because a Sentinel may refuse one that it does not need. `sentinelLogin` is sent instead. */
+  sentinelAt(address: TcpAddress): ServerUrl {
+    return { ...this.server, address, database: 0, user: '', password: '' };
+  }
+
+  get sentinelLogin(): string[][] {
+    const { password, user } = this.server;
+    return user + password === '' ? [] : [['AUTH', ...(user === '' ? [] : [user]), password]];
+  }
+
   /** Does some work over a connection of its own, within a time. */
   async visit<Result>(
     server: ServerUrl,
@@ -101,11 +116,10 @@ export class Remote {
   }
 
   private async ask(address: TcpAddress): Promise<TcpAddress | null> {
-    const { password, user } = this.server;
-    const login = user + password === '' ? [] : [['AUTH', ...(user === '' ? [] : [user]), password]];
     const question = ['SENTINEL', 'GET-MASTER-ADDR-BY-NAME', this.masterName!];
-    const sentinel = { ...this.server, address, database: 0, user: '', password: '' };
-    const replies = await this.visit(sentinel, (client) => client.pipeline([...login, question]));
+    const replies = await this.visit(this.sentinelAt(address), (client) =>
+      client.pipeline([...this.sentinelLogin, question]),
+    );
     const answer = replies.at(-1);
     // A Sentinel of Redis may have no password although its master has one, so a refused login only counts with its effect.
     if (answer instanceof CacheError) throw replies.find((reply) => reply instanceof CacheError)!;

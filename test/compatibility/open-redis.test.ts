@@ -7,7 +7,9 @@ import { createClient } from 'redis';
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { openCache, openRedis, type OpenedRedis } from '../../src/public/cache';
 import { startCluster, startServer, type TestCluster } from '../../src/public/testing';
+import { hasProgram } from '../harness/daemon';
 import { sleep } from '../harness/until';
+import { startSentinels } from '../parts/external/servers';
 import { rounds } from '../rounds';
 
 const NAMES = ['mymaster', 'mymaster-direct'];
@@ -116,6 +118,19 @@ test.runIf(rounds(false, true))('all clients leave a silent master, also one tha
   expect(await cache.get('k')).toBe('after');
   await expect.poll(() => publisher.publish('news', ''), { timeout: 30_000 }).toBe(1);
 });
+
+test.runIf(rounds(false, true) && hasProgram('redis-server'))(
+  'clients leave a Redis that its Sentinel has replaced',
+  async () => {
+    const { failOver, port, replica } = await startSentinels({ password: 'secret' });
+    await using redis = await openRedis({ ...SHOP, url: `redis+sentinel://:secret@127.0.0.1:${port}/shop` });
+    const client = ioredisOf(redis);
+    await client.ping();
+    await failOver('alive');
+    // The former master closes its clients only after ten seconds.
+    await expect.poll(() => client.info('server'), { timeout: 4000 }).toContain(`tcp_port:${replica.port}`);
+  },
+);
 
 test('a URL gives each client its login and database, and a wrong password is refused', async () => {
   const password = 'p@ss/word%';

@@ -11,6 +11,7 @@ import { isOutage, quietNetwork, Remote, withinAwake } from '../remote';
 import { claimDatabase, type Claim } from './claim';
 import type { Destination, DestinationOptions } from './destination';
 import type { Passage } from './passage';
+import { followSwitches } from './switches';
 import { Watch } from './watch';
 
 /** Without this limit, a client waits for minutes for a machine that has lost its power or its network. */
@@ -33,6 +34,7 @@ export class RemoteDestination implements Destination {
   private claiming: Promise<void> | null = null;
   /** The connection that renews the claim. */
   private keeper: Socket | null = null;
+  private stopFollowing: (() => void) | null = null;
   private isClosed = false;
 
   constructor(
@@ -69,6 +71,10 @@ export class RemoteDestination implements Destination {
 
   async connect(passage: Passage): Promise<void> {
     await this.claim();
+    if (this.remote.masterName !== null && !this.isClosed)
+      this.stopFollowing ??= followSwitches(this.remote, (former) =>
+        this.watches.get(former)?.loseAll('is no longer the master'),
+      );
     await this.remote.reach(() => {
       const { server } = this;
       const watch = this.watches.getOrInsertComputed(addressText(server.address), () => this.watchOf(server));
@@ -84,6 +90,7 @@ export class RemoteDestination implements Destination {
 
   close(): void {
     this.isClosed = true;
+    this.stopFollowing?.();
     this.keeper?.destroy();
   }
 

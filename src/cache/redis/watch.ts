@@ -55,6 +55,10 @@ export class Watch {
     return () => this.watched.delete(connection);
   }
 
+  loseAll(reason: string): void {
+    for (const connection of this.watched.keys()) connection.lose(`${addressText(this.server.address)} ${reason}`);
+  }
+
   private async run(): Promise<void> {
     this.isRunning = true;
     for (let failures = 0; this.watched.size > 0;) {
@@ -64,8 +68,7 @@ export class Watch {
       const isSilent = failures >= (outcome === 'silent' ? 2 : MUTE_PINGS_MAX);
       if (isSilent || (failures > 0 && (await this.isReplaced()))) {
         failures = 0;
-        for (const connection of this.watched.keys())
-          connection.lose(`${addressText(this.server.address)} does not answer`);
+        this.loseAll('does not answer');
       } else await this.findStuck();
     }
     this.hangUp();

@@ -95,6 +95,7 @@ const FILES_WITH_GLOBALS: Readonly<Record<string, string>> = {
   'src/cache/next/config.ts': 'reads the environment of Next.js',
   'src/cache/next/handler.ts': 'reads the environment and the clock of Next.js',
   'src/cache/next/store.ts': 'reads the environment and the clock of Next.js',
+  'src/cache/codecs.ts': 'copies the Dates of a value',
   'src/cache/objects.ts': 'copies and freezes the Dates of a value',
   'src/cache/options.ts': 'emits a warning of the process',
   'src/cache/declaration.ts': 'emits a warning of the process',
