@@ -9,6 +9,7 @@ import { openCache, openRedis, type OpenedRedis } from '../../src/public/cache';
 import { startCluster, startServer, type TestCluster } from '../../src/public/testing';
 import { hasProgram } from '../harness/daemon';
 import { sleep } from '../harness/until';
+import { stopAll } from '../nodes/server/replicas';
 import { startSentinels } from '../parts/external/servers';
 import { rounds } from '../rounds';
 
@@ -122,6 +123,7 @@ test.runIf(rounds(false, true))('all clients leave a silent master, also one tha
 test.runIf(rounds(false, true) && hasProgram('redis-server'))(
   'clients leave a Redis that its Sentinel has replaced',
   async () => {
+    onTestFinished(stopAll);
     const { failOver, port, replica } = await startSentinels({ password: 'secret' });
     await using redis = await openRedis({ ...SHOP, url: `redis+sentinel://:secret@127.0.0.1:${port}/shop` });
     const client = ioredisOf(redis);
