@@ -18,23 +18,29 @@ const RENEW_MS = 10;
 const REAL = 0;
 const CLOCKS_DIFFER_MS = 5;
 
-const folders = new Set<string>();
-let writtenMs = REAL;
+/** It is global, because a test may load the package both with `import` and with `require`. */
+const told = ((globalThis as Record<symbol, { folders: Set<string>; ms: number } | undefined>)[
+  Symbol.for('slotcache.toldTime')
+] ??= {
+  folders: new Set(),
+  ms: REAL,
+});
+const { folders } = told;
 
 /** Tells the server in this folder the time of this thread from now on. Must be called again if the folder is made anew. */
 export function tellTime(folder: string): void {
-  if (folders.size === 0) renewAtWrites();
+  renewAtWrites();
   folders.add(folder);
-  renew();
+  renewTime();
   write(folder);
 }
 
 /** Returns a function that gives the time which the test has told. */
 export function toldTimeIn(folder: string): () => number {
   const descriptor = openSync(join(folder, FILE), OPEN);
-  const told = new Float64Array(1);
+  const time = new Float64Array(1);
   return () =>
-    readSync(descriptor, told, 0, told.byteLength, 0) > 0 && told[0] !== REAL ? told[0] : realClock.wallMs();
+    readSync(descriptor, time, 0, time.byteLength, 0) > 0 && time[0] !== REAL ? time[0] : realClock.wallMs();
 }
 
 /** Jest runs many files in one thread. Each takes the place of the last, whose memory would otherwise never be freed. */
@@ -42,7 +48,7 @@ function renewAtWrites(): void {
   const globals = runInThisContext('globalThis') as Record<symbol, { renew: () => void } | undefined>;
   const name = Symbol.for('slotcache.testTime');
   if (globals[name] === undefined) {
-    const current = (globals[name] = { renew });
+    const current = (globals[name] = { renew: renewTime });
     realTimers.every(RENEW_MS, () => current.renew());
     subscribe('net.client.socket', (message) => {
       const { socket } = message as { socket: Socket };
@@ -53,23 +59,25 @@ function renewAtWrites(): void {
       });
     });
   }
-  globals[name].renew = renew;
+  globals[name].renew = renewTime;
 }
 
-function renew(): void {
+/** Must be called before a write that does not go through a socket of node:net. */
+export function renewTime(): void {
+  if (folders.size === 0) return;
   const nowMs = fakedWallMs();
   // A faked clock that has just been stopped still shows the real time.
   const isFaked = Math.abs(nowMs - realClock.wallMs()) > CLOCKS_DIFFER_MS || 'clock' in (globalThis.Date ?? {});
   const toldMs = isFaked ? nowMs || Number.MIN_VALUE : REAL;
-  if (toldMs === writtenMs) return;
-  writtenMs = toldMs;
+  if (toldMs === told.ms) return;
+  told.ms = toldMs;
   for (const folder of folders) write(folder);
 }
 
 function write(folder: string): void {
   try {
     const descriptor = openSync(join(folder, FILE), OPEN);
-    writeSync(descriptor, Float64Array.of(writtenMs));
+    writeSync(descriptor, Float64Array.of(told.ms));
     closeSync(descriptor);
   } catch {
     // The server has ended, and has removed its folder.

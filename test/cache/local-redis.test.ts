@@ -45,6 +45,7 @@ test('the data are in the home, and outlast a kill, the loss of the socket and t
   const [second] = serversIn(folder);
   rmSync(redis.ioredis.path!);
   await until('another server runs', () => serversIn(folder).length > 0 && !serversIn(folder).includes(second));
+  expect(await client.get('n')).toBe('2');
   expect(await client.incr('n')).toBe(3);
   await close();
   await untilEnded();

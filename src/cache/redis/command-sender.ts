@@ -6,6 +6,7 @@
  */
 import { KIB, widen } from '../../base';
 import { COMMAND, CommandParser, NO_LIMITS } from '../../resp';
+import { renewTime } from '../test-time';
 import type { Passage } from './passage';
 import { Repeatable } from './repeatable';
 
@@ -74,7 +75,10 @@ export class CommandSender {
     const bytes = buffer.subarray(start, end);
     const socket = passage.socket!;
     // The native transport has taken the socket away.
-    if (socket.destroyed) return passage.connection!.write(bytes);
+    if (socket.destroyed) {
+      renewTime();
+      return passage.connection!.write(bytes);
+    }
     socket.write(bytes);
     return socket.writableLength === 0;
   }

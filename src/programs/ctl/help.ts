@@ -9,9 +9,7 @@ export const LOCAL_FLAGS = `  --groups 2
   --cluster-clients   clients of Redis Cluster can go straight to the data nodes
   --platform          with cache-admin and simulated hosts, for many clusters
   --port 6380         of the proxy; all other ports move with it
-  --proxy-port 6380
-  --config-port 6390
-  --server-port 7001`;
+  --proxy-port 6380   --config-port 6390   --server-port 7001`;
 
 const SECTIONS = {
   start: 'Start',
